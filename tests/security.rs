@@ -1,8 +1,10 @@
 //! Tests credentials, roles, tenants and TLS.
 
 mod admin_port;
+mod defaults;
 mod isolation;
 pub(crate) mod login;
+mod logout;
 mod outbound;
 mod refusals;
 mod rotation;

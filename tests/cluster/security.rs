@@ -1,6 +1,7 @@
 //! The secret of a cluster and TLS between its processes.
 
 use std::fs;
+use std::net::{SocketAddr, TcpStream};
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
@@ -9,16 +10,17 @@ use std::time::Duration;
 use flamestore_tests::certificates::TestCa;
 use flamestore_tests::load::Load;
 use flamestore_tests::member::{Member, shared_directory};
+use flamestore_tests::network::{OUTSIDE, in_own_network};
 use flamestore_tests::{Client, until};
 
 use super::support::{is, metric, now, push, total};
 
-const ROLES: &str = "distributor,ingester,querier,query-frontend,store-gateway";
+pub(super) const ROLES: &str = "distributor,ingester,querier,query-frontend,store-gateway";
 const OLD: &str = "the old secret of the cluster";
 const NEW: &str = "the new secret of the cluster";
 const PAUSE: Duration = Duration::from_millis(50);
 
-fn secret_flag(file: &Path, secrets: &str) -> String {
+pub(super) fn secret_flag(file: &Path, secrets: &str) -> String {
     fs::write(file, secrets).unwrap();
     format!("-cluster.secret-file={}", file.display())
 }
@@ -36,7 +38,7 @@ fn tls_flags(ca: &TestCa) -> Vec<String> {
     flags
 }
 
-fn wait_for_each_other(members: &[Member]) {
+pub(super) fn wait_for_each_other(members: &[Member]) {
     for member in members {
         let client = member.server.client();
         until("all ingesters", || is(2, metric(&client, "pyroscope_distributor_ingester_clients")));
@@ -102,17 +104,36 @@ fn an_ingester_with_a_certificate_of_another_ca_withdraws() {
 }
 
 #[test]
-fn credentials_in_a_cluster_without_a_secret_are_reported() {
-    let dir = tempfile::tempdir().unwrap();
-    let file = dir.path().join("credentials.yaml");
-    fs::write(&file, "anonymous: { roles: [monitor] }").unwrap();
-    let member = Member::start("ingester-0", "ingester", &[format!("-auth.file={}", file.display())], &[]);
-    let log = member.server.log();
-    assert!(log.lines().any(|line| line.contains("level=error") && line.contains("set cluster.secret_file")), "{log}");
+#[ignore = "needs ip and network namespaces"]
+fn a_cluster_without_a_secret_stays_on_its_machine() {
+    in_own_network(|| {
+        let dir = tempfile::tempdir().unwrap();
+        let file = dir.path().join("credentials.yaml");
+        fs::write(&file, "anonymous: { roles: [admin], all_tenants: true }").unwrap();
+        let mut flags = shared_directory(&dir.path().join("bucket"));
+        flags.push(format!("-auth.file={}", file.display()));
+        flags.extend(["-memberlist.bind-addr=0.0.0.0".into(), "-server.grpc-listen-address=0.0.0.0".into()]);
+        let mut members = vec![Member::start("a", ROLES, &flags, &[])];
+        members.push(Member::start("b", ROLES, &flags, &members));
+        wait_for_each_other(&members);
+        push(&members[0].server.client(), "shop", 3);
+        assert_eq!(total(&members[1].server.client(), "shop"), Ok(3));
+
+        let gossip: SocketAddr = members[0].gossip().parse().unwrap();
+        assert!(TcpStream::connect((OUTSIDE, gossip.port())).is_err());
+        let stranger = Client::new(&format!("http://{OUTSIDE}:{}", members[0].server.grpc().port()));
+        let response = stranger.exchange("/flamestore.internal.v1.Store/Flush", "application/grpc", &[], &[0; 5]);
+        assert_eq!(response.unwrap().headers()["grpc-status"], "7");
+
+        members[1].server.stop();
+        let join = [format!("-memberlist.join={OUTSIDE}:{}", gossip.port())];
+        let log = members[1].fail_to_start(&join, &[]);
+        assert!(log.contains("-cluster.secret-file") && log.contains("-auth.open=true"), "{log}");
+    });
 }
 
 /// Runs `change` while a client pushes and queries. No push may be refused, and no response may be partial.
-fn under_load(load: &Load, client: &Client, change: impl FnOnce()) {
+pub(super) fn under_load(load: &Load, client: &Client, change: impl FnOnce()) {
     let running = load.run_with(std::slice::from_ref(client), PAUSE);
     let stop = AtomicBool::new(false);
     thread::scope(|scope| {

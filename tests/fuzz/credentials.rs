@@ -31,6 +31,7 @@ struct Silent;
 impl AccessObserver for Silent {
     fn admitted(&self, _: &Principal) {}
     fn refused(&self, _: &RefusedRequest<'_>) {}
+    fn refused_peer(&self, _: &RefusedRequest<'_>) {}
 }
 
 fn gate(keys: &[u8]) -> Option<Gate> {

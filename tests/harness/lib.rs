@@ -12,6 +12,7 @@ pub mod history;
 pub mod kinds;
 pub mod load;
 pub mod member;
+pub mod network;
 pub mod ports;
 pub mod preload;
 pub mod programs;

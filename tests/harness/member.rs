@@ -62,7 +62,9 @@ impl Member {
     ) -> Member {
         // Members retry the addresses of dead ones. Without a label, they would join a test that has got such a port.
         flags.insert(0, format!("-memberlist.cluster-label=test-{}", std::process::id()));
-        flags.push("-memberlist.bind-addr=127.0.0.1".into());
+        if !flags.iter().any(|flag| flag.starts_with("-memberlist.bind-addr=")) {
+            flags.push("-memberlist.bind-addr=127.0.0.1".into());
+        }
         flags.push("-memberlist.bind-port=0".into());
         flags.push(format!("-memberlist.nodename={name}"));
         let all = with_join(&flags, others);

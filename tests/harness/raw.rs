@@ -21,6 +21,7 @@ pub fn exchange(address: SocketAddr, request: &[u8]) -> Response<Vec<u8>> {
 }
 
 /// Like [`exchange`], over TLS. The server's certificate must be of this CA.
+#[expect(deprecated, reason = "ring has no post-quantum key exchange, but is much smaller to compile than AWS-LC")]
 pub fn exchange_over_tls(address: SocketAddr, ca_pem: &str, request: &[u8]) -> Response<Vec<u8>> {
     let mut roots = RootCertStore::empty();
     roots.add(CertificateDer::from_pem_slice(ca_pem.as_bytes()).expect("PEM")).expect("a CA");

@@ -17,6 +17,7 @@ use super::support::{AuthFiles, credential, issuer, now};
 const OVERRIDES: &str = "overrides: {a: {max_label_names_per_series: 7}}";
 
 /// Serves a text to clients with the token `mounted`, and redirects `/plain` to HTTP. Returns the URL.
+#[expect(deprecated, reason = "ring has no post-quantum key exchange, but is much smaller to compile than AWS-LC")]
 fn serve(certificate: &TestCertificate, text: String) -> String {
     let chain = vec![CertificateDer::from_pem_file(&certificate.cert_path).unwrap()];
     let key = PrivateKeyDer::from_pem_file(&certificate.key_path).unwrap();

@@ -37,6 +37,7 @@ impl Wire {
         Self::connect(address, async |tcp| tcp)
     }
 
+    #[expect(deprecated, reason = "ring has no post-quantum key exchange, but is much smaller to compile than AWS-LC")]
     pub(super) fn tls(address: SocketAddr, ca: &TestCa, client: &TestCertificate) -> Wire {
         let certificate = |pem: &str| CertificateDer::from_pem_slice(pem.as_bytes()).unwrap();
         let mut roots = rustls::RootCertStore::empty();

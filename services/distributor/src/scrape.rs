@@ -70,18 +70,24 @@ impl Scrapers {
         let (targets, mut ignored) = read_targets(&config.scrape_profiles);
         let mut usable = |tenant: TenantId, setting: String| {
             if config.multitenancy_enabled || tenant == TenantId::anonymous() {
-                return tenant;
+                return Ok(tenant);
+            }
+            if !config.ignores_tenants() {
+                return Err(Fault::invalid(format!(
+                    "{setting} is {tenant}, but this server has only the tenant anonymous: set multitenancy_enabled to true \
+                     to keep tenants apart, or to false to merge them"
+                )));
             }
             ignored.push(format!("{setting}: ignored: multitenancy_enabled is false"));
-            TenantId::anonymous()
+            Ok(TenantId::anonymous())
         };
         if let Some(tenant) = &config.discovery.tenant {
-            usable(tenant.clone(), "discovery.tenant".into());
+            usable(tenant.clone(), "discovery.tenant".into())?;
         }
         let mut shared = SharedTargets::new(&context, distributor.namespaces.clone());
         let mut processes = Vec::new();
         for mut target in targets {
-            target.tenant = usable(target.tenant, format!("the tenant of {:?}", target.service));
+            target.tenant = usable(target.tenant, format!("the tenant of {:?}", target.service))?;
             match &target.source {
                 TargetSource::Url(url) => shared.add_url(name_of(&target), url, ScrapeTarget::of_url(&target, url)),
                 TargetSource::Prometheus(source) => {
@@ -229,6 +235,7 @@ impl DistributorHandler for Scrapers {
             ignored: self.ignored.clone(),
             problems: self.discovery_problems(),
             partial: false,
+            refused: self.context.refused_peers(),
         }
     }
 }

@@ -107,7 +107,7 @@ pub(crate) enum Command {
     Members(members::Members),
     Losses(losses::Losses),
     Login(login::Login),
-    /// Delete the token that `flamectl login` has kept for this URL.
+    /// End the session of `flamectl login` for this URL, also in the browser, and delete its token.
     Logout,
     Token(token::Token),
     /// Serve the tools for coding agents on standard input and output.

@@ -75,7 +75,11 @@ pub(crate) fn log_in(client: &Client, args: &Login) -> Result<Exit, Failure> {
 
 pub(crate) fn log_out(client: &Client) -> Result<Exit, Failure> {
     let url = client.url();
-    if token_file(url)?.remove()? {
+    let file = token_file(url)?;
+    if let Some(Err(failure)) = file.read().map(|token| client.end_session(&token)) {
+        note!("flamectl: warning: a copy of the token works until its session ends: {}", failure.message);
+    }
+    if file.remove()? {
         note!("Logged out of {url}.");
     } else {
         note!("There is no login for {url}.");

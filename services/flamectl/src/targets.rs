@@ -3,7 +3,7 @@
 use std::io::Write;
 
 use clap::Args;
-use flamestore_report::targets::{TargetRow, TargetsReport};
+use flamestore_report::targets::{RefusedPeer, TargetRow, TargetsReport};
 
 use crate::client::Client;
 use crate::columns;
@@ -15,7 +15,8 @@ use crate::top::fetch;
 /// List the pods, URLs and processes that the server profiles, and why one fails.
 ///
 /// The list has the targets of your tenants at all distributors, those with problems first. If a distributor
-/// does not answer, the exit code is 9.
+/// does not answer, the exit code is 9. The role admin also sees the addresses that the server has refused in the
+/// last day.
 #[derive(Debug, Args)]
 pub(crate) struct Targets {
     /// Output format.
@@ -40,6 +41,12 @@ pub(crate) fn run(client: &Client, args: &Targets) -> Result<Exit, Failure> {
     out.finish()?;
     for note in report.ignored.iter().chain(&report.problems) {
         note!("flamectl: {}", columns::plain(note));
+    }
+    for RefusedPeer { address, requests, message, .. } in &report.refused {
+        note!(
+            "flamectl: {}",
+            columns::plain(&format!("requests of {address} are refused ({requests} so far): {message}"))
+        );
     }
     Ok(if report.partial { Exit::Partial } else { Exit::Done })
 }

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use flamestore_limits::Limits;
+use flamestore_model::web_url;
 use serde_json::Value;
 
 use crate::key::{Key, active, ours};
@@ -17,7 +18,8 @@ section! {
         /// Comma-separated roles to run. `-modules` lists them.
         target: Targets = "all", active("target", "target"),
             |names: Vec<String>| Targets::parse(names.iter().map(String::as_str));
-        /// Reads the tenant from the X-Scope-OrgID header. If false, all data belongs to the tenant `anonymous`.
+        /// Reads the tenant from the X-Scope-OrgID header. Otherwise all data belongs to the tenant `anonymous`, and a
+        /// request for another tenant is refused. Set it to false explicitly to ignore the header.
         multitenancy_enabled: bool = "false", active("multitenancy_enabled", "auth.multitenancy-enabled");
         /// Enables the API for recording rules, and the evaluation of the rules that it has stored.
         recording_rules_enabled: bool = "false",
@@ -83,6 +85,11 @@ impl Config {
         self.target.is_all() && self.memberlist.join_members.is_empty()
     }
 
+    /// Whether the operator has said that the names of tenants mean nothing on this server.
+    pub fn ignores_tenants(&self) -> bool {
+        !self.multitenancy_enabled && self.values.is_given("multitenancy_enabled")
+    }
+
     /// Sets the defaults that depend on other keys.
     fn derive_defaults(&mut self) {
         for (dir, name) in
@@ -91,6 +98,9 @@ impl Config {
             if dir.as_os_str().is_empty() {
                 *dir = self.pyroscopedb.data_path.join(name);
             }
+        }
+        if self.server.grpc_listen_address.is_empty() && self.is_standalone() {
+            self.server.grpc_listen_address = self.server.http_listen_address.clone();
         }
         if !self.values.is_given("memberlist.advertise_port") {
             self.memberlist.advertise_port = self.memberlist.bind_port;
@@ -103,7 +113,7 @@ impl Config {
         if ring.heartbeat_period >= ring.heartbeat_timeout {
             problems.push("ingester.lifecycler.heartbeat_period: must be shorter than ring.heartbeat_timeout".into());
         }
-        if recording.destination().is_some_and(|url| !is_http(url.expose())) {
+        if recording.destination().is_some_and(|url| web_url::parse(url.expose()).is_none()) {
             let key = "compaction_worker.metrics_exporter.remote_write_address";
             problems.push(format!("{key}: must be a URL such as http://prometheus:9090/api/v1/write"));
         }
@@ -120,14 +130,11 @@ impl Config {
     }
 }
 
-fn is_http(url: &str) -> bool {
-    ["http://", "https://"].iter().any(|scheme| url.starts_with(scheme))
-}
-
 /// Removes a slash at the end.
 fn external_url(text: String) -> Result<String, String> {
     let url = text.trim().trim_end_matches('/');
-    let is_valid = url.is_empty() || is_http(url) && !url.contains(['?', '#', ' ']);
+    let is_valid =
+        url.is_empty() || web_url::parse(url).is_some_and(|url| web_url::is_base(&url)) && !url.contains(' ');
     if is_valid { Ok(url.into()) } else { Err("must start with http:// or https://, and have no query".into()) }
 }
 

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
+use flamestore_model::Fault;
 use parking_lot::Mutex;
 
 pub use self::handover::CODE_LIFETIME;
@@ -18,12 +19,13 @@ use crate::error::CredentialsError;
 use crate::issuer::Issuer;
 use crate::jwt::{Jwt, invalid};
 use crate::login::{FinishedLogin, Login, LoginAccount, LoginReply, Provider, StartedLogin};
+use crate::logout::Logouts;
 use crate::passwords::{Attempt, Passwords};
 use crate::presented::{Authorization, Presented};
 use crate::principal::{AuthMethod, Principal};
 use crate::refusal::{AuthRefusal, RefusalReason};
 use crate::secret::{MAX_TOKEN_BYTES, Secret, Verifier, sha256};
-use crate::session::{Purpose, SESSION_LIFETIME, SealedCookie};
+use crate::session::{Opened, Purpose, SESSION_LIFETIME, SealedCookie};
 use crate::settings::AuthSettings;
 
 /// A secret is revoked if its file is empty or absent for this long. A file that is being replaced is so for a moment.
@@ -37,6 +39,7 @@ pub struct Authenticator {
     /// replacing the result of a later one.
     blank_since: Mutex<HashMap<String, u64>>,
     passwords: Arc<Passwords>,
+    logouts: Option<Arc<dyn Logouts>>,
 }
 
 impl fmt::Debug for Authenticator {
@@ -63,7 +66,14 @@ impl Authenticator {
             return Err(error.clone());
         }
         let credentials = ArcSwap::from_pointee(loaded);
-        Ok(Authenticator { settings, credentials, blank_since: Mutex::default(), passwords: Passwords::new()? })
+        let passwords = Passwords::new()?;
+        Ok(Authenticator { settings, credentials, blank_since: Mutex::default(), passwords, logouts: None })
+    }
+
+    /// Lets [`Authenticator::log_out`] end sessions.
+    #[must_use]
+    pub fn with_logouts(self, logouts: Arc<dyn Logouts>) -> Self {
+        Authenticator { logouts: Some(logouts), ..self }
     }
 
     /// Reads all files again, and returns whether their content has changed. This blocks.
@@ -172,6 +182,31 @@ impl Authenticator {
         Ok((found.credential.principal(AuthMethod::Session, Some(found.secret)), cookie))
     }
 
+    /// Ends the session of the cookie, and that of a token of `flamectl login`. Other credentials have no session.
+    ///
+    /// # Errors
+    /// A session cannot be checked now, or its end cannot be recorded.
+    pub async fn log_out(&self, request: Presented<'_>) -> Result<(), Fault> {
+        let Some(logouts) = &self.logouts else { return Ok(()) };
+        let credentials = self.credentials.load_full();
+        let check = self.check(&credentials, request.address);
+        let token = match request.authorization() {
+            Ok(Some(Authorization::Bearer(token))) => {
+                str::from_utf8(token).unwrap_or_default().strip_prefix(TOKEN_PREFIX)
+            }
+            _ => None,
+        };
+        for (sealed, purpose) in [(request.session, Purpose::Cookie), (token, self.token_purpose())] {
+            let Some(sealed) = sealed else { continue };
+            match check.open(sealed, purpose).await {
+                Ok(session) => logouts.add(session.id).await?,
+                Err(refusal) if refusal.reason == RefusalReason::SessionEnded => {}
+                Err(refusal) => return Err(refusal.fault()),
+            }
+        }
+        Ok(())
+    }
+
     /// Returns the providers for a login with OpenID Connect.
     pub fn providers(&self) -> Vec<Provider> {
         let credentials = self.credentials.load();
@@ -216,7 +251,8 @@ impl Authenticator {
     }
 
     fn check<'a>(&'a self, credentials: &'a Credentials, address: Option<IpAddr>) -> Check<'a> {
-        Check { credentials, passwords: &self.passwords, address, now_ms: self.settings.clock.now_millis() }
+        let now_ms = self.settings.clock.now_millis();
+        Check { credentials, passwords: &self.passwords, logouts: self.logouts.as_deref(), address, now_ms }
     }
 }
 
@@ -250,6 +286,7 @@ impl Found<'_> {
 struct Check<'a> {
     credentials: &'a Credentials,
     passwords: &'a Arc<Passwords>,
+    logouts: Option<&'a dyn Logouts>,
     address: Option<IpAddr>,
     now_ms: i64,
 }
@@ -323,6 +360,19 @@ impl<'a> Check<'a> {
     }
 
     async fn session(&self, cookie: &str, purpose: Purpose) -> Result<Principal, AuthRefusal> {
+        let Opened { content: principal, id } = self.open(cookie, purpose).await?;
+        if let Some(logouts) = self.logouts
+            && logouts.contains(id).await
+        {
+            return Err(RefusalReason::SessionEnded
+                .because("the session was logged out: log in again")
+                .of(&principal.name));
+        }
+        Ok(principal)
+    }
+
+    /// Checks a session, except whether it was logged out.
+    async fn open(&self, cookie: &str, purpose: Purpose) -> Result<Opened<Principal>, AuthRefusal> {
         // A token of another installation cannot be told from one whose secret was replaced: neither decrypts.
         let message = match purpose {
             Purpose::Token { .. } => {
@@ -332,13 +382,13 @@ impl<'a> Check<'a> {
         };
         let ended = || RefusalReason::SessionEnded.because(message);
         let cookie = SealedCookie::parse_as(cookie, purpose).ok_or_else(ended)?;
-        if let Some(principal) = Login::resume(self.credentials, &cookie, self.now_ms) {
-            return Ok(principal);
+        if let Some(session) = Login::resume(self.credentials, &cookie, self.now_ms) {
+            return Ok(session);
         }
         let credential = self.credentials.by_name.get(cookie.name.as_str()).ok_or_else(ended)?;
         for secret in credential.secrets.iter().filter(|secret| !secret.has_expired(self.now_ms)) {
             let opened = self.credentials.sessions.open(&cookie, &secret.verifier, self.now_ms, SESSION_LIFETIME);
-            let Some(sent) = opened.map(|opened| opened.content) else { continue };
+            let Some(Opened { content: sent, id }) = opened else { continue };
             let is_right = match &secret.verifier {
                 Verifier::Token(hash) => sha256(&sent) == *hash,
                 Verifier::Password(hash) => {
@@ -348,7 +398,7 @@ impl<'a> Check<'a> {
                 }
             };
             if is_right {
-                return Ok(credential.principal(AuthMethod::Session, Some(secret)));
+                return Ok(Opened { content: credential.principal(AuthMethod::Session, Some(secret)), id });
             }
         }
         Err(ended().of(&credential.name))

@@ -1,11 +1,11 @@
-//! Session cookies, which need no shared state and no setting.
+//! Session cookies, which every process opens without a setting.
 //!
 //! A cookie is the secret of the login, encrypted with a key that is derived from the stored hash of that secret. The
 //! secret is checked again at each request. So a reader of the credentials file cannot make a cookie, and the holder of a
 //! cookie cannot read the secret. A login with OpenID Connect has cookies of the same form, with JSON in place of the secret.
 //!
 //! ```text
-//! base64url( version:u8  name_length:u8  name  nonce:[u8; 12]  ChaCha20-Poly1305( end_ms:i64  length:u16  secret  padding ) )
+//! base64url( version:u8  name_length:u8  name  nonce:[u8; 12]  ChaCha20-Poly1305( end_ms:i64  length:u16  secret  random:[u8; 16]  padding ) )
 //! ```
 
 use std::time::Duration;
@@ -16,7 +16,8 @@ use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundK
 use ring::hkdf::{HKDF_SHA256, Salt};
 
 use crate::error::{CredentialsError, fail};
-use crate::secret::{Verifier, random};
+use crate::logout::SessionId;
+use crate::secret::{Verifier, random, sha256};
 
 /// The time from a login to the end of its session.
 pub const SESSION_LIFETIME: Duration = Duration::from_secs(12 * 3600);
@@ -74,7 +75,7 @@ pub(crate) struct SealedCookie {
 /// The content of a valid cookie.
 pub(crate) struct Opened<T> {
     pub content: T,
-    pub end_ms: i64,
+    pub id: SessionId,
 }
 
 impl SealedCookie {
@@ -111,8 +112,8 @@ impl Sessions {
         lifetime: Duration,
     ) -> Option<String> {
         let end_ms = now_ms.saturating_add(lifetime.as_millis() as i64);
-        let mut content =
-            [&end_ms.to_be_bytes()[..], &u16::try_from(secret.len()).ok()?.to_be_bytes(), secret].concat();
+        let length = u16::try_from(secret.len()).ok()?;
+        let mut content = [&end_ms.to_be_bytes()[..], &length.to_be_bytes(), secret, &random::<16>().ok()?].concat();
         content.resize(content.len().next_multiple_of(PADDED_BYTES), 0);
         self.encrypt(name, verifier, &Purpose::Cookie, content)
     }
@@ -142,11 +143,13 @@ impl Sessions {
         let content = self.decrypt(cookie, verifier)?;
         let (end_ms, rest) = content.split_first_chunk()?;
         let (length, padded) = rest.split_first_chunk()?;
-        let secret = padded.get(..usize::from(u16::from_be_bytes(*length)))?;
+        let (secret, random) = padded.split_at_checked(usize::from(u16::from_be_bytes(*length)))?;
+        // The id is stored in the bucket, so it must not depend on the secret.
+        let hash = u128::from_be_bytes(*sha256(&[cookie.name.as_bytes(), random].concat()).first_chunk()?);
         // A session that ends much later than a new one was started with a wrong clock.
         let end_ms = i64::from_be_bytes(*end_ms);
         let is_running = (1..=(lifetime + MAX_SKEW).as_millis() as i64).contains(&end_ms.saturating_sub(now_ms));
-        is_running.then(|| Opened { content: secret.to_vec(), end_ms })
+        is_running.then(|| Opened { content: secret.to_vec(), id: SessionId { hash, end_ms } })
     }
 
     fn decrypt(&self, cookie: &SealedCookie, verifier: &Verifier) -> Option<Vec<u8>> {

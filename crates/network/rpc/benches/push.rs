@@ -49,7 +49,7 @@ fn push(bencher: divan::Bencher, body: Vec<u8>, headers: &[(&str, &str)]) {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     let front: ProcessService =
         Router::new(RpcRoutes::of(served!(PusherServiceServer::new(Empty), 256 << 20), Access::Write))
-            .tenancy(Tenancy::new(true))
+            .tenancy(Tenancy::Several)
             .build()
             .unwrap();
     bencher.with_inputs(|| request(body.clone(), headers)).bench_values(|request| {

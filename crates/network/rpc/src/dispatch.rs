@@ -24,10 +24,10 @@ use crate::body_budget::{BodyBudget, FREE_BYTES};
 use crate::caps::BodyCaps;
 use crate::errors::{connect_response, plain_response, text_response, to_status};
 use crate::gate::{Gate, Requester, is_browser};
+use crate::guard::{Guard, Route};
 use crate::internal::{self, is_internal};
 use crate::methods::{Method, Methods};
 use crate::observe::{RequestObserver, Watch};
-use crate::origin::OwnOrigins;
 use crate::paths::{self, PathPrefix};
 use crate::response_budget::ResponseBudget;
 use crate::route_table::{DeclaredRoute, RouteTable};
@@ -61,7 +61,7 @@ pub(crate) struct Inner {
     pub(crate) plain: axum::Router,
     pub(crate) table: RouteTable,
     pub(crate) gate: Option<Gate>,
-    pub(crate) origins: OwnOrigins,
+    pub(crate) guard: Guard,
     pub(crate) tenancy: Tenancy,
     pub(crate) observer: Arc<dyn RequestObserver>,
     pub(crate) clock: Arc<dyn Clock>,
@@ -96,7 +96,13 @@ impl ProcessService {
             && is_internal(request.uri().path())
             && let Some(router) = &self.inner.internal
         {
-            let watch = self.watch(&request, internal::route(request.uri().path()));
+            let label = internal::route(request.uri().path());
+            let watch = self.watch(&request, label.clone());
+            let (parts, body) = request.into_parts();
+            if let Err(fault) = self.inner.guard.check_member(&parts, &label) {
+                return watch.follow(to_status(fault).into_http());
+            }
+            let request = Request::from_parts(parts, body);
             let answering = internal::answer(router.clone(), self.inner.body_budget.as_ref(), request);
             let answered = AssertUnwindSafe(answering).catch_unwind().await;
             return watch.follow(answered.unwrap_or_else(|_| Self::panicked(Protocol::Grpc)));
@@ -168,6 +174,10 @@ impl ProcessService {
     async fn check(&self, target: Target<'_>, request: Request<Body>) -> Response<Body> {
         let inner = &self.inner;
         let (mut parts, body) = request.into_parts();
+        let route = Route { label: &target.label, access: target.access, reads: target.reads };
+        if let Err(fault) = inner.guard.check(&parts, &route, inner.tenancy) {
+            return target.error(&parts.headers, fault);
+        }
         let Some(capabilities) = accept::read(&parts.headers) else {
             return text_response(
                 StatusCode::BAD_REQUEST,
@@ -175,13 +185,10 @@ impl ProcessService {
             );
         };
         parts.extensions.insert(capabilities);
-        if let Err(fault) = inner.origins.check(&parts.uri, &parts.headers, target.reads) {
-            return target.error(&parts.headers, fault);
-        }
         let gate = match &inner.gate {
             None => {
                 Tenants::attach(inner.tenancy.read(&parts.headers), &mut parts.extensions);
-                parts.extensions.insert(Requester::new(None, target.access, inner.tenancy.clone()));
+                parts.extensions.insert(Requester::new(None, target.access, inner.tenancy));
                 None
             }
             // A public route gets no tenants, because nobody has checked them.
@@ -189,7 +196,7 @@ impl ProcessService {
         };
         let mut admission = None;
         if let Some(gate) = gate {
-            match gate.admit(&inner.tenancy, target.access, target.label.clone(), &mut parts).await {
+            match gate.admit(inner.tenancy, target.access, target.label.clone(), &mut parts).await {
                 Ok(admitted) => admission = Some(admitted),
                 Err(fault) => {
                     let mut response = target.error(&parts.headers, fault);

@@ -51,6 +51,8 @@ pub struct RefusedRequest<'a> {
     /// The name of the credential, if it is in the file.
     pub credential: Option<&'a str>,
     pub reason: &'static str,
+    /// The error that the client gets.
+    pub message: &'a str,
     /// Details for the operator.
     pub detail: Option<&'a str>,
     pub access: Access,
@@ -63,7 +65,10 @@ pub struct RefusedRequest<'a> {
 /// Receives the decisions. The methods are called for every request, so they must be fast.
 pub trait AccessObserver: Send + Sync + 'static {
     fn admitted(&self, principal: &Principal);
+    /// A credential is missing, wrong or not enough.
     fn refused(&self, request: &RefusedRequest<'_>);
+    /// The [`Guard`](crate::Guard) has refused a request, and will refuse all that are like it.
+    fn refused_peer(&self, request: &RefusedRequest<'_>);
 }
 
 /// Returns the URL of the server for a request, without a slash at its end.
@@ -93,13 +98,7 @@ impl Gate {
     /// # Errors
     /// If the request has no valid credential, or if it cannot be checked now.
     pub async fn identify(&self, parts: &Parts) -> Result<Principal, AuthRefusal> {
-        let connection = parts.extensions.get::<Connection>();
-        let presented = Presented {
-            headers: &parts.headers,
-            certificate: connection.and_then(|connection| connection.certificate.as_deref()),
-            session: cookie(&parts.headers, SESSION_COOKIE),
-            address: connection.map(|connection| connection.address.ip()),
-        };
+        let presented = presented(parts);
         match self.authenticator.authenticate(presented).await {
             Err(ended) if ended.reason == RefusalReason::SessionEnded => {
                 self.authenticator.authenticate(Presented { session: None, ..presented }).await.map_err(|_| ended)
@@ -119,6 +118,14 @@ impl Gate {
         self.observer.admitted(&principal);
         log_login(&principal, "browser", None, visit.address);
         Ok((principal, session))
+    }
+
+    /// Ends the sessions of a request's cookie and of its token, if it has them.
+    ///
+    /// # Errors
+    /// If the other processes cannot be told.
+    pub async fn log_out(&self, parts: &Parts) -> Result<(), Fault> {
+        self.authenticator.log_out(presented(parts)).await
     }
 
     /// Returns a code for `flamectl login`. Only the cookie counts, so a token cannot get another one.
@@ -225,7 +232,7 @@ impl Gate {
     /// log or forward them.
     pub(crate) async fn admit(
         &self,
-        tenancy: &Tenancy,
+        tenancy: Tenancy,
         access: Access,
         route: Arc<str>,
         parts: &mut Parts,
@@ -244,14 +251,24 @@ impl Gate {
         let is_change = matches!(access, Access::Edit | Access::Manage | Access::Admin) && !parts.method.is_safe();
         let audit = is_change.then(|| Audit::start(&principal, tenants.as_ref().ok(), parts, visit.address));
         Tenants::attach(tenants, &mut parts.extensions);
-        parts.extensions.insert(Requester::new(Some(principal.clone()), access, tenancy.clone()));
+        parts.extensions.insert(Requester::new(Some(principal.clone()), access, tenancy));
         Ok(Admission { gate: self, principal, visit, audit, is_cacheable: parts.method.is_safe() })
     }
 
     fn refuse(&self, visit: &Visit, refusal: &AuthRefusal) -> Fault {
-        let request = visit.refused(refusal.credential.as_deref(), refusal.reason.as_str());
+        let request = visit.refused(refusal.credential.as_deref(), refusal.reason.as_str(), &refusal.message);
         self.observer.refused(&RefusedRequest { detail: refusal.detail.as_deref(), ..request });
         refusal.fault()
+    }
+}
+
+fn presented(parts: &Parts) -> Presented<'_> {
+    let connection = parts.extensions.get::<Connection>();
+    Presented {
+        headers: &parts.headers,
+        certificate: connection.and_then(|connection| connection.certificate.as_deref()),
+        session: cookie(&parts.headers, SESSION_COOKIE),
+        address: connection.map(|connection| connection.address.ip()),
     }
 }
 
@@ -269,10 +286,22 @@ impl Visit {
         Visit { access, route, address, user_agent: parts.headers.get(USER_AGENT).cloned() }
     }
 
-    fn refused<'a>(&'a self, credential: Option<&'a str>, reason: &'static str) -> RefusedRequest<'a> {
-        let Visit { access, route, address, user_agent } = self;
-        let user_agent = user_agent.as_ref();
-        RefusedRequest { credential, reason, detail: None, access: *access, route, address: *address, user_agent }
+    fn refused<'a>(
+        &'a self,
+        credential: Option<&'a str>,
+        reason: &'static str,
+        message: &'a str,
+    ) -> RefusedRequest<'a> {
+        RefusedRequest {
+            credential,
+            reason,
+            message,
+            detail: None,
+            access: self.access,
+            route: &self.route,
+            address: self.address,
+            user_agent: self.user_agent.as_ref(),
+        }
     }
 }
 
@@ -289,7 +318,8 @@ impl Admission<'_> {
     /// Records the result, and keeps shared caches from storing the response.
     pub(crate) fn finish(self, response: &mut Response<Body>) {
         if response.headers().get(ERROR_HEADER).is_some_and(|id| id == FaultId::NoTenant.as_str()) {
-            self.gate.observer.refused(&self.visit.refused(Some(self.principal.name()), NO_TENANT));
+            let message = "the header X-Scope-OrgID must name one valid tenant";
+            self.gate.observer.refused(&self.visit.refused(Some(self.principal.name()), NO_TENANT, message));
         }
         if let Some(audit) = self.audit {
             audit.finish(response);
@@ -307,7 +337,7 @@ impl Admission<'_> {
 fn tenants(
     principal: &Principal,
     access: Access,
-    tenancy: &Tenancy,
+    tenancy: Tenancy,
     headers: &HeaderMap,
 ) -> Result<Result<Tenants, Fault>, AuthRefusal> {
     let named = tenancy.read(headers);
@@ -320,7 +350,7 @@ fn tenants(
         (Some(role), Err(fault)) if headers.get_all(TENANT_HEADER).iter().all(HeaderValue::is_empty) => {
             Ok(principal.only_tenant(role).map(Tenants::one).ok_or(fault))
         }
-        (None, Ok(_)) if tenancy.is_enabled() => {
+        (None, Ok(_)) if tenancy == Tenancy::Several => {
             Ok(Err(Fault::new(Kind::Unauthenticated, "the role monitor has no tenants")))
         }
         (_, named) => Ok(named),

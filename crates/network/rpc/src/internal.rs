@@ -1,5 +1,5 @@
-//! Handles calls between the processes of a cluster. Only the gRPC port accepts them, and it must be on a private
-//! network. The calls have no tenant header, because their messages contain the tenant.
+//! Handles calls between the processes of a cluster. Only the gRPC port accepts them. The calls have no tenant
+//! header, because their messages contain the tenant.
 
 use std::sync::Arc;
 

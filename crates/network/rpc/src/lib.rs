@@ -6,7 +6,7 @@
 //! ```ignore
 //! let service = Router::new(RpcRoutes::of(served!(PusherServiceServer::new(pusher), caps.push), Access::Write))
 //!     .plain(HttpRoutes::new().post("/ingest", Access::Write, ingest))
-//!     .tenancy(Tenancy::new(config.multitenancy))
+//!     .tenancy(Tenancy::Several)
 //!     .gate(gate)
 //!     .build()?;
 //! ```
@@ -34,6 +34,7 @@ mod escape;
 mod gate;
 mod grafana;
 mod grpc;
+mod guard;
 mod gzip;
 mod health;
 mod methods;
@@ -52,10 +53,11 @@ pub use dispatch::ProcessService;
 pub use encoding::accepts_encoding;
 pub use errors::{plain_message, plain_response, to_status};
 pub use escape::{header_text, html_text};
-pub use flamestore_auth::TenantScope;
+pub use flamestore_auth::{SessionId, TenantScope};
 pub use gate::{
     AccessObserver, AuditDetail, Connection, Gate, LOGIN_COOKIE, RefusedRequest, Requester, SESSION_COOKIE, challenge,
 };
+pub use guard::Guard;
 pub use internal::is_internal;
 pub use observe::{ObservedRequest, RequestObserver};
 pub use origin::OwnOrigins;

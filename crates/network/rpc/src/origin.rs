@@ -1,11 +1,11 @@
 //! Protects against pages of other sites in a user's browser: cross-site request forgery and DNS rebinding.
 
-use std::net::IpAddr;
-
 use flamestore_model::{Fault, Kind};
 use http::header::{HOST, ORIGIN};
+use http::request::Parts;
 use http::uri::Authority;
-use http::{HeaderMap, HeaderName, Uri};
+use http::{HeaderMap, HeaderName};
+use url::{Host, Url};
 
 const FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
 const FORWARDED_HOST: HeaderName = HeaderName::from_static("x-forwarded-host");
@@ -20,16 +20,24 @@ pub struct OwnOrigins {
 }
 
 impl OwnOrigins {
-    /// Rejects a request for a foreign host, and one with side effects if a page of another site sent it.
-    pub(crate) fn check(&self, uri: &Uri, headers: &HeaderMap, reads: bool) -> Result<(), Fault> {
-        let host = || uri.authority().map(Authority::as_str).or_else(|| text(headers, &HOST));
-        let why = if self.checks_host && host().is_some_and(|host| !self.is_own_host(host)) {
-            "the header Host has a name that is not in auth.origins"
-        } else if !reads && !self.is_same_origin(host(), headers) {
-            "cross-site requests with side effects are not allowed: send the request without a browser"
-        } else {
+    /// Rejects a request for a foreign host.
+    pub(crate) fn check_host(&self, request: &Parts) -> Result<(), Fault> {
+        match host(request) {
+            Some(host) if self.checks_host && !self.is_own_host(host) => Err(Fault::new(
+                Kind::Forbidden,
+                "the header Host has a name that is not in auth.origins: without credentials, list the address of a \
+                 proxy there, or use localhost",
+            )),
+            _ => Ok(()),
+        }
+    }
+
+    /// Rejects a request that a page of another site has sent.
+    pub(crate) fn check_origin(&self, request: &Parts) -> Result<(), Fault> {
+        if self.is_same_origin(host(request), &request.headers) {
             return Ok(());
-        };
+        }
+        let why = "cross-site requests with side effects are not allowed: send the request without a browser";
         Err(Fault::new(Kind::Forbidden, why))
     }
 
@@ -42,35 +50,37 @@ impl OwnOrigins {
             (None, None) => true,
             (None, Some(origin)) => {
                 let forwarded = text(headers, &FORWARDED_HOST).and_then(|hosts| hosts.split(',').next());
-                let is_listed = |own: &String| own.trim_end_matches('/').eq_ignore_ascii_case(origin);
-                is_origin_of(origin, host) || is_origin_of(origin, forwarded) || self.origins.iter().any(is_listed)
+                let Ok(origin) = Url::parse(origin) else { return false };
+                let requested = [host, forwarded].into_iter().flatten().map(|host| url_of(origin.scheme(), host));
+                requested.flatten().chain(self.listed()).any(|own| own.origin() == origin.origin())
             }
         }
     }
 
     /// Another site can only point a name of its own domain at this server. Such a name has a dot.
     fn is_own_host(&self, host: &str) -> bool {
-        let Ok(authority) = host.parse::<Authority>() else { return false };
-        let name = authority.host().to_ascii_lowercase();
-        let is_listed = |own: &String| {
-            own.parse::<Uri>().is_ok_and(|own| own.host().is_some_and(|own| own.eq_ignore_ascii_case(&name)))
-        };
-        !name.contains('.')
-            || name.ends_with(".localhost")
-            || name.trim_matches(['[', ']']).parse::<IpAddr>().is_ok()
-            || self.origins.iter().any(is_listed)
+        let Some(url) = url_of("http", host) else { return false };
+        let Some(Host::Domain(name)) = url.host() else { return true };
+        !name.contains('.') || name.ends_with(".localhost") || self.listed().any(|own| own.host() == url.host())
     }
+
+    fn listed(&self) -> impl Iterator<Item = Url> {
+        let parse =
+            |origin: &String| if origin.contains("://") { Url::parse(origin).ok() } else { url_of("http", origin) };
+        self.origins.iter().filter_map(parse)
+    }
+}
+
+fn host(request: &Parts) -> Option<&str> {
+    request.uri.authority().map(Authority::as_str).or_else(|| text(&request.headers, &HOST))
 }
 
 fn text<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Option<&'a str> {
     headers.get(name).map(|value| value.to_str().unwrap_or(""))
 }
 
-fn is_origin_of(origin: &str, host: Option<&str>) -> bool {
-    let (Some((scheme, named)), Some(host)) = (origin.split_once("://"), host) else { return false };
-    let port = if scheme == "https" { ":443" } else { ":80" };
-    let plain = |host: &str| host.trim().strip_suffix(port).unwrap_or(host.trim()).to_ascii_lowercase();
-    !named.is_empty() && plain(named) == plain(host)
+fn url_of(scheme: &str, host: &str) -> Option<Url> {
+    Url::parse(&format!("{scheme}://{}", host.trim())).ok()
 }
 
 #[cfg(test)]
@@ -83,7 +93,9 @@ mod tests {
 
     fn passes_with(own: &OwnOrigins, headers: &[(&'static str, &'static str)]) -> bool {
         let headers = headers.iter().map(|(name, value)| ((*name).parse().unwrap(), value.parse().unwrap()));
-        own.check(&Uri::from_static("/api/v1/delete"), &HeaderMap::from_iter(headers), false).is_ok()
+        let (mut request, ()) = http::Request::new(()).into_parts();
+        request.headers = HeaderMap::from_iter(headers);
+        own.check_host(&request).and(own.check_origin(&request)).is_ok()
     }
 
     #[test]

@@ -12,10 +12,10 @@ use crate::body_budget::BodyBudget;
 use crate::caps::BodyCaps;
 use crate::dispatch::{Inner, ProcessService, no_such_service};
 use crate::gate::Gate;
+use crate::guard::Guard;
 use crate::health::AlwaysServing;
 use crate::methods::Methods;
 use crate::observe::{RequestObserver, SilentRequestObserver};
-use crate::origin::OwnOrigins;
 use crate::paths::PathPrefix;
 use crate::response_budget::ResponseBudget;
 use crate::route_table::RouteTable;
@@ -30,7 +30,7 @@ pub struct Router {
     routes: RpcRoutes,
     plain: HttpRoutes,
     gate: Option<Gate>,
-    origins: OwnOrigins,
+    guard: Guard,
     tenancy: Tenancy,
     observer: Arc<dyn RequestObserver>,
     clock: Arc<dyn Clock>,
@@ -50,8 +50,8 @@ impl Router {
             routes,
             plain: HttpRoutes::new(),
             gate: None,
-            origins: OwnOrigins::default(),
-            tenancy: Tenancy::new(false),
+            guard: Guard::default(),
+            tenancy: Tenancy::Single,
             observer: Arc::new(SilentRequestObserver),
             clock: Arc::new(SystemClock::default()),
             caps: BodyCaps::default(),
@@ -71,7 +71,7 @@ impl Router {
         self
     }
 
-    /// Requires credentials. Without a gate, every request is allowed.
+    /// Requires credentials. Without a gate, every request that passes the [`Guard`] is allowed.
     #[must_use]
     pub fn gate(mut self, gate: Option<Gate>) -> Self {
         self.gate = gate;
@@ -79,8 +79,8 @@ impl Router {
     }
 
     #[must_use]
-    pub fn origins(mut self, origins: OwnOrigins) -> Self {
-        self.origins = origins;
+    pub fn guard(mut self, guard: Guard) -> Self {
+        self.guard = guard;
         self
     }
 
@@ -185,7 +185,7 @@ impl Router {
             table,
             plain: self.plain.router,
             gate: self.gate,
-            origins: self.origins,
+            guard: self.guard,
             tenancy: self.tenancy,
             observer: self.observer,
             clock: self.clock,

@@ -1,12 +1,12 @@
 //! Reads the tenants of a request from `X-Scope-OrgID`, for all protocols.
 
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 use axum::body::Body;
 use axum::extract::FromRequestParts;
-use flamestore_model::{Fault, Kind, TenantId};
+use flamestore_model::{Fault, FaultId, Kind, TenantId};
 use http::request::Parts;
-use http::{Extensions, HeaderMap, Response};
+use http::{Extensions, HeaderMap, HeaderValue, Response};
 use tonic::Status;
 
 use crate::errors::{plain_response, to_status};
@@ -14,20 +14,31 @@ use crate::errors::{plain_response, to_status};
 /// Name of the header and of the gRPC metadata key.
 pub const TENANT_HEADER: &str = "x-scope-orgid";
 
-/// Whether requests must have a tenant.
-#[derive(Debug, Clone)]
-pub struct Tenancy {
-    anonymous: Option<Tenants>,
+/// The meaning of the tenant that a request names.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Tenancy {
+    /// Each request must name its tenant.
+    Several,
+    /// All data belongs to the tenant `anonymous`. A request for another one is refused, because it would read or
+    /// delete the profiles of everybody.
+    Single,
+    /// All data belongs to the tenant `anonymous`, whatever a request names.
+    Ignored,
 }
 
-impl Tenancy {
-    /// If tenancy is disabled, the header is ignored and all data belongs to the tenant `anonymous`.
-    pub fn new(enabled: bool) -> Self {
-        Tenancy { anonymous: (!enabled).then(|| Tenants::one(TenantId::anonymous())) }
-    }
+static ANONYMOUS: LazyLock<Tenants> = LazyLock::new(|| Tenants::one(TenantId::anonymous()));
 
-    pub(crate) fn is_enabled(&self) -> bool {
-        self.anonymous.is_none()
+impl Tenancy {
+    /// Fails if a request names a tenant that cannot exist on this server.
+    pub(crate) fn check(self, headers: &HeaderMap) -> Result<(), Fault> {
+        let is_other = |name: &HeaderValue| !name.is_empty() && name != ANONYMOUS.ids[0].as_str();
+        if self != Tenancy::Single || !headers.get_all(TENANT_HEADER).iter().any(is_other) {
+            return Ok(());
+        }
+        let message = "the request names a tenant in X-Scope-OrgID, but this server has only the tenant anonymous: start \
+                       it with -auth.multitenancy-enabled=true to keep tenants apart, or with \
+                       -auth.multitenancy-enabled=false to merge them, or send no tenant";
+        Err(Fault::of(FaultId::SingleTenant, message))
     }
 
     /// Returns the tenants of a request.
@@ -35,9 +46,9 @@ impl Tenancy {
     /// # Errors
     /// `Unauthenticated` if the header is missing, empty or invalid, or if there are several headers with different
     /// tenants, for example because a proxy added one.
-    pub fn read(&self, headers: &HeaderMap) -> Result<Tenants, Fault> {
-        if let Some(anonymous) = &self.anonymous {
-            return Ok(anonymous.clone());
+    pub fn read(self, headers: &HeaderMap) -> Result<Tenants, Fault> {
+        if self != Tenancy::Several {
+            return Ok(ANONYMOUS.clone());
         }
         let mut all = headers.get_all(TENANT_HEADER).iter();
         let first = all.next();
@@ -52,9 +63,9 @@ impl Tenancy {
     }
 
     /// Parses one tenant, or several with `|` between them.
-    pub(crate) fn parse(&self, text: &str) -> Result<Tenants, Fault> {
-        if let Some(anonymous) = &self.anonymous {
-            return Ok(anonymous.clone());
+    pub(crate) fn parse(self, text: &str) -> Result<Tenants, Fault> {
+        if self != Tenancy::Several {
+            return Ok(ANONYMOUS.clone());
         }
         if let Ok(id) = TenantId::parse(text) {
             return Ok(Tenants::one(id));
@@ -159,9 +170,9 @@ mod tests {
     fn read(header: Option<&str>) -> Result<(Vec<String>, bool), String> {
         let mut headers = HeaderMap::new();
         if let Some(header) = header {
-            headers.insert(TENANT_HEADER, http::HeaderValue::from_bytes(header.as_bytes()).unwrap());
+            headers.insert(TENANT_HEADER, HeaderValue::from_bytes(header.as_bytes()).unwrap());
         }
-        let tenants = Tenancy::new(true).read(&headers).map_err(|f| f.message.to_string())?;
+        let tenants = Tenancy::Several.read(&headers).map_err(|f| f.message.to_string())?;
         Ok((tenants.all().iter().map(ToString::to_string).collect(), tenants.single().is_ok()))
     }
 
@@ -185,9 +196,9 @@ mod tests {
         let read = |values: &[&'static str]| {
             let mut headers = HeaderMap::new();
             for value in values {
-                headers.append(TENANT_HEADER, http::HeaderValue::from_static(value));
+                headers.append(TENANT_HEADER, HeaderValue::from_static(value));
             }
-            Tenancy::new(true).read(&headers).map(|tenants| tenants.all().len()).map_err(|fault| fault.kind)
+            Tenancy::Several.read(&headers).map(|tenants| tenants.all().len()).map_err(|fault| fault.kind)
         };
         assert_eq!(read(&["a", "a"]), Ok(1));
         for differ in [&["a", "b"][..], &["b", "a"], &["a", ""], &["", "a"], &["a", "a", "b"], &["a|b", "a"]] {
@@ -196,9 +207,17 @@ mod tests {
     }
 
     #[test]
-    fn without_tenancy_the_header_is_ignored() {
-        let headers = HeaderMap::from_iter([("x-scope-orgid".parse().unwrap(), "a/b".parse().unwrap())]);
-        let tenants = Tenancy::new(false).read(&headers).unwrap();
-        assert_eq!(tenants.single().unwrap().as_str(), "anonymous");
+    fn a_single_tenant_refuses_other_names_unless_they_are_ignored() {
+        let headers = |names: &[&'static str]| {
+            HeaderMap::from_iter(names.iter().map(|name| (TENANT_HEADER.parse().unwrap(), name.parse().unwrap())))
+        };
+        for names in [&[][..], &[""], &["anonymous"]] {
+            assert!(Tenancy::Single.check(&headers(names)).is_ok(), "{names:?}");
+        }
+        for names in [&["a"][..], &["a/b"], &["Anonymous"], &["anonymous|a"], &["anonymous", "a"], &["", "a"]] {
+            assert_eq!(Tenancy::Single.check(&headers(names)).unwrap_err().id, FaultId::SingleTenant, "{names:?}");
+            assert!(Tenancy::Ignored.check(&headers(names)).is_ok(), "{names:?}");
+            assert_eq!(Tenancy::Ignored.read(&headers(names)).unwrap().single().unwrap().as_str(), "anonymous");
+        }
     }
 }

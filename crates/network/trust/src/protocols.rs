@@ -9,6 +9,7 @@ use rustls::crypto::CryptoProvider;
 
 /// Returns a provider with only the allowed suites. Suites that `rustls` does not have are skipped, so that
 /// lists for other servers work.
+#[expect(deprecated, reason = "ring has no post-quantum key exchange, but is much smaller to compile than AWS-LC")]
 pub(crate) fn provider(protocols: &TlsProtocols) -> Result<Arc<CryptoProvider>, Fault> {
     let mut provider = rustls::crypto::ring::default_provider();
     let is_tls13 = |suite: &SupportedCipherSuite| suite.tls13().is_some();

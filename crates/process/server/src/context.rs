@@ -13,6 +13,7 @@ use flamestore_memory::{DecodeBudget, RequestBudget};
 use flamestore_model::Fault;
 use flamestore_objstore::Bucket;
 use flamestore_remote::{HandlerSlot, LocalRoles, Network, Peers, Timeouts};
+use flamestore_report::targets::RefusedPeer;
 use flamestore_ring::{Cluster, Gossip, Member, Role};
 use flamestore_rpc::ResponseBudget;
 use flamestore_tasks::{Pacing, QueryQueue, QueueObserver, cores};
@@ -26,7 +27,9 @@ use crate::membership::Membership;
 use crate::memory::{self, Memory};
 use crate::metrics::{self, BucketRecorder, DebuginfoMetrics, QueueMetrics};
 use crate::outbound::Outbound;
+use crate::refusals::Refusals;
 use crate::role::RoleSpec;
+use crate::session::SharedLogouts;
 use crate::withdrawal::Standing;
 
 /// Conversions of debug information use at most half of the cores, and at most this many.
@@ -71,10 +74,13 @@ pub struct Context {
     pub local_store: HandlerSlot<dyn LocalStore>,
     /// `None` without `auth.file`.
     pub(crate) authenticator: Option<Arc<Authenticator>>,
+    pub(crate) refusals: Arc<Refusals>,
     pub(crate) membership: Membership,
     pub(crate) standing: Standing,
     pub(crate) decode_budget: Arc<DecodeBudget>,
-    pub(crate) opened_bucket: OnceLock<Bucket>,
+    pub(crate) opened_bucket: Arc<OnceLock<Bucket>>,
+    /// A process without credentials answers the lookups of those that have got them.
+    _logouts: Arc<SharedLogouts>,
     shared: Mutex<Extensions>,
     opened_debuginfo: OnceLock<Arc<Debuginfo>>,
     debuginfod: Vec<Arc<dyn DebugFileServer>>,
@@ -103,8 +109,12 @@ impl Context {
         if config.target.runs(Role::QueryFrontend) {
             outbound.check_credentials_files()?;
         }
+        let peers = Peers::new(LocalRoles::new(&membership.me().id, answers), timeouts, network, clock.clone());
+        let opened_bucket = Arc::new(OnceLock::new());
+        let logouts =
+            SharedLogouts::new(opened_bucket.clone(), membership.cluster.clone(), peers.clone(), clock.clone());
         Ok(Arc::new(Context {
-            peers: Peers::new(LocalRoles::new(&membership.me().id, answers), timeouts, network, clock.clone()),
+            peers,
             queue: QueryQueue::new(querier.max_concurrent, querier.max_queued, clock.clone(), observer),
             responses: ResponseBudget::new(memory.budget.part("responses", memory.parts.queries)),
             decode_budget: DecodeBudget::within(
@@ -114,12 +124,14 @@ impl Context {
                 distributor.push_timeout,
             ),
             overrides: Arc::new(Overrides::new(config.limits.clone())),
-            authenticator: credentials::load(&config, &clock, outbound.clone())?,
+            authenticator: credentials::load(&config, &clock, outbound.clone(), logouts.clone())?,
+            refusals: Arc::new(Refusals::new(metrics.get(), clock.clone())),
             cluster: membership.cluster.clone(),
             is_standalone: gossip.is_none(),
             local_store: HandlerSlot::default(),
             standing: Standing::default(),
-            opened_bucket: OnceLock::new(),
+            opened_bucket,
+            _logouts: logouts,
             shared: Mutex::new(shared),
             opened_debuginfo: OnceLock::new(),
             debuginfod: Debuginfod::all(&config.debug_info, &outbound)?,
@@ -138,6 +150,11 @@ impl Context {
     /// This process as a member of the cluster.
     pub fn me(&self) -> Member {
         self.membership.me()
+    }
+
+    /// The peers that this process has refused in the last day.
+    pub fn refused_peers(&self) -> Vec<RefusedPeer> {
+        self.refusals.peers()
     }
 
     /// Returns the one value of a type that the roles of this process share, and that this crate does not know. The

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use flamestore_auth::{AuthSettings, Authenticator, IssuerRequest, IssuerResponse};
+use flamestore_auth::{AuthSettings, Authenticator, IssuerRequest, IssuerResponse, Logouts};
 use flamestore_clock::Clock;
 use flamestore_config::Config;
 use flamestore_model::Fault;
@@ -25,6 +25,7 @@ pub(crate) fn load(
     config: &Config,
     clock: &Arc<dyn Clock>,
     outbound: Outbound,
+    logouts: Arc<dyn Logouts>,
 ) -> Result<Option<Arc<Authenticator>>, Fault> {
     let Some(file) = config.auth.file.clone() else { return Ok(None) };
     let settings = AuthSettings {
@@ -38,7 +39,7 @@ pub(crate) fn load(
             Box::pin(async move { call_issuer(&outbound, request).await.map_err(|e| e.to_string()) })
         }),
     };
-    let authenticator = Authenticator::load(settings).map_err(invalid)?;
+    let authenticator = Authenticator::load(settings).map_err(invalid)?.with_logouts(logouts);
     log_warnings(&authenticator);
     Ok(Some(Arc::new(authenticator)))
 }

@@ -4,6 +4,7 @@
 mod absent_writers;
 mod attached;
 mod bucket_health;
+mod confinement;
 mod context;
 mod credentials;
 pub mod debuginfo;

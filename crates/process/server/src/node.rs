@@ -1,6 +1,5 @@
 //! Starts, runs and stops the roles of a process, without knowing its sockets and signals.
 
-use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -71,13 +70,6 @@ impl Node {
     /// Creates the service of each port.
     pub fn services(&self) -> Result<PortServices<ProcessService>, Fault> {
         services::build(&self.context, &self.components, self.readiness.clone())
-    }
-
-    /// Warns if other machines can use the port without a credential.
-    pub(crate) fn warn_if_open(&self, address: SocketAddr) {
-        if self.context.authenticator.is_none() && !address.ip().to_canonical().is_loopback() {
-            tracing::warn!(%address, "anybody who reaches this port can read and delete all profiles: set -auth.file");
-        }
     }
 
     /// Runs until `stop` or a failure. Returns when all acknowledged profiles are in the bucket or in the log. `drain`
@@ -214,7 +206,7 @@ async fn warn_if_log_copy_is_billed(Context { config, opened_bucket, .. }: &Cont
     {
         tracing::warn!(
             reason,
-            "the copy of the log, which has every profile as it was sent, is billed after its deletion: limit that in \
+            "the WAL archive, which has every profile as it was sent, is billed after its deletion: limit that in \
              the store, or set ingester.log_copy to none"
         );
     }

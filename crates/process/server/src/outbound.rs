@@ -213,6 +213,7 @@ impl fmt::Display for Destination {
     }
 }
 
+#[expect(deprecated, reason = "ring has no post-quantum key exchange, but is much smaller to compile than AWS-LC")]
 fn build(builder: ClientBuilder, trust: ServerTrust) -> Result<Client, Fault> {
     let tls = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
         .with_safe_default_protocol_versions()

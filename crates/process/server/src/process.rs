@@ -20,7 +20,7 @@ use crate::node::{Node, TICK};
 use crate::reload::ReloadMetrics;
 use crate::role::RoleSpec;
 use crate::trust::Trust;
-use crate::{attached, membership, ports, reload, runtime, version};
+use crate::{attached, confinement, membership, ports, reload, runtime, version};
 
 /// Runs until a signal or a failure. A second signal aborts the shutdown; the next start then replays the log.
 pub(crate) async fn run(config: Config, roles: &[RoleSpec], clock: Arc<dyn Clock>) -> Result<(), Fault> {
@@ -54,7 +54,10 @@ async fn serve(
     let building = async {
         let gossip = start_gossip(&config, &trust, &clock).await?;
         let host = host(&config, &listeners, &trust, clock, gossip.clone())?;
-        Node::new(config, roles, host).await.map(|node| (node, gossip))
+        let node = Node::new(config, roles, host).await?;
+        let ports = [vec![listeners.http_addr()], Vec::from_iter(listeners.grpc_addr()), listeners.extra_addrs()];
+        confinement::check_upgrade(&node.context, &ports.concat()).await?;
+        Ok::<_, Fault>((node, gossip))
     };
     let Some((node, gossip)) = stop.run_until_cancelled(building).await.transpose()? else { return Ok(()) };
     let context = &node.context;
@@ -78,7 +81,9 @@ async fn serve(
     if cfg!(debug_assertions) {
         tracing::info!("this build is not optimised: use `cargo xtask run` or a release for real loads and benchmarks");
     }
-    node.warn_if_open(listeners.http_addr());
+    if confinement::confines_routes(&context.config) {
+        tracing::info!("serving only this machine: set -auth.file, or -auth.open=true, to serve others");
+    }
     if context.config.server.attached {
         attached::report(listeners.http_addr());
     }
@@ -124,7 +129,8 @@ async fn start_gossip(
         return Ok(None);
     }
     let rng = SeededRng::from_system();
-    SwimGossip::start(&config.memberlist, &config.ring, trust.secret.clone(), clock.clone(), &rng).await.map(Some)
+    let settings = confinement::gossip_settings(config)?;
+    SwimGossip::start(&settings, &config.ring, trust.secret.clone(), clock.clone(), &rng).await.map(Some)
 }
 
 fn host(

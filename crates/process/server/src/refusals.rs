@@ -1,14 +1,23 @@
-//! Counts and logs the decisions about credentials. Most SDKs drop a refused push silently, so only the server can tell.
+//! Counts, logs and lists the requests that are refused access. Most SDKs drop a refused push silently, so only the
+//! server can tell.
 
+mod peers;
+
+use std::borrow::Cow;
 use std::collections::HashMap;
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
 use flamestore_auth::Principal;
 use flamestore_clock::Clock;
-use flamestore_rpc::{AccessObserver, RefusedRequest};
+use flamestore_report::targets::RefusedPeer;
+use flamestore_rpc::{Access, AccessObserver, RefusedRequest};
 use flamestore_telemetry::metrics::metrics;
 use parking_lot::Mutex;
+
+pub(crate) use self::peers::MAX_PEERS;
+use self::peers::{Added, RefusedPeers};
 
 /// Minimum time between two log lines for the same credential and reason.
 const LOG_PERIOD: Duration = Duration::from_secs(60);
@@ -28,12 +37,33 @@ metrics! {
 
 pub(crate) struct Refusals {
     metrics: Arc<AccessMetrics>,
+    clock: Arc<dyn Clock>,
     log: LogLimiter,
+    peers: Mutex<RefusedPeers>,
 }
 
 impl Refusals {
     pub(crate) fn new(metrics: Arc<AccessMetrics>, clock: Arc<dyn Clock>) -> Self {
-        Refusals { metrics, log: LogLimiter { clock, lines: Mutex::default() } }
+        let log = LogLimiter { clock: clock.clone(), lines: Mutex::default() };
+        Refusals { metrics, clock, log, peers: Mutex::default() }
+    }
+
+    pub(crate) fn peers(&self) -> Vec<RefusedPeer> {
+        self.peers.lock().list(self.clock.now_millis())
+    }
+
+    fn count(&self, request: &RefusedRequest<'_>) {
+        self.metrics.refused_total.with([credential(request), request.reason, request.access.as_str()]).inc();
+    }
+
+    fn list(&self, request: &RefusedRequest<'_>) -> Option<Added> {
+        Some(self.peers.lock().add(request.address?.ip(), request, self.clock.now_millis()))
+    }
+
+    fn log_now_and_then(&self, request: &RefusedRequest<'_>) {
+        if let Some(suppressed) = self.log.admit(credential(request), request.reason) {
+            log(request, suppressed);
+        }
     }
 }
 
@@ -42,26 +72,48 @@ impl AccessObserver for Refusals {
         self.metrics.requests_total.with([principal.name(), principal.secret()]).inc();
     }
 
+    /// Only senders are listed, because other clients show their errors.
     fn refused(&self, request: &RefusedRequest<'_>) {
-        let (credential, reason, role) =
-            (request.credential.unwrap_or(UNKNOWN), request.reason, request.access.as_str());
-        self.metrics.refused_total.with([credential, reason, role]).inc();
-        let Some(suppressed) = self.log.admit(credential, reason) else { return };
-        let user_agent = request.user_agent.map(|agent| {
-            String::from_utf8_lossy(agent.as_bytes().get(..MAX_USER_AGENT_BYTES).unwrap_or(agent.as_bytes()))
-        });
-        tracing::warn!(
-            credential,
-            reason,
-            role,
-            route = request.route,
-            address = request.address.map(display),
-            user_agent = user_agent.as_deref(),
-            detail = request.detail,
-            suppressed,
-            "request refused"
-        );
+        self.count(request);
+        if request.access == Access::Write {
+            self.list(request);
+        }
+        self.log_now_and_then(request);
     }
+
+    fn refused_peer(&self, request: &RefusedRequest<'_>) {
+        self.count(request);
+        let request = &RefusedRequest { detail: Some(request.message), ..*request };
+        match self.list(request) {
+            Some(Added::New) => log(request, 0),
+            Some(Added::Known) => {}
+            Some(Added::ListIsFull) | None => self.log_now_and_then(request),
+        }
+    }
+}
+
+fn credential<'a>(request: &RefusedRequest<'a>) -> &'a str {
+    request.credential.unwrap_or(UNKNOWN)
+}
+
+fn user_agent<'a>(request: &RefusedRequest<'a>) -> Option<Cow<'a, str>> {
+    let agent = request.user_agent?.as_bytes();
+    Some(String::from_utf8_lossy(agent.get(..MAX_USER_AGENT_BYTES).unwrap_or(agent)))
+}
+
+fn log(request: &RefusedRequest<'_>, suppressed: u64) {
+    let address = request.address.map(|address| SocketAddr::new(address.ip().to_canonical(), address.port()));
+    tracing::warn!(
+        credential = credential(request),
+        reason = request.reason,
+        role = request.access.as_str(),
+        route = request.route,
+        address = address.map(display),
+        user_agent = user_agent(request).as_deref(),
+        detail = request.detail,
+        suppressed,
+        "request refused"
+    );
 }
 
 /// Limits the rate of log lines. The names in the credentials file bound its size.

@@ -245,6 +245,7 @@ mod tests {
             started_ms: 0,
             heartbeat_ms: 0,
             version: "1".into(),
+            protocol: flamestore_ring::PROTOCOL,
             ..Member::default()
         }
     }

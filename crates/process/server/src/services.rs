@@ -1,6 +1,5 @@
 //! Assigns the routes of a process to its ports.
 
-use std::net::IpAddr;
 use std::sync::{Arc, OnceLock};
 
 use crate::listeners::PortServices;
@@ -11,7 +10,7 @@ use flamestore_config::{Config, Role};
 use flamestore_model::Fault;
 use flamestore_remote::StoreServer;
 use flamestore_rpc::{
-    Access, BodyBudget, DeclaredRoute, Gate, HttpRoutes, OwnOrigins, ProcessService, Router, Tenancy,
+    Access, BodyBudget, DeclaredRoute, Gate, Guard, HttpRoutes, OwnOrigins, ProcessService, Router, Tenancy,
 };
 use serde_json::{Value, json};
 
@@ -20,9 +19,8 @@ use crate::forget::Forgetting;
 use crate::metrics::RequestMetrics;
 use crate::own_url::own_url;
 use crate::pages::Pages;
-use crate::refusals::Refusals;
 use crate::role::{Component, Endpoints};
-use crate::{ring_pages, session, targets};
+use crate::{confinement, ring_pages, session, targets};
 
 /// Creates the service of each port.
 pub(crate) fn build(
@@ -30,11 +28,10 @@ pub(crate) fn build(
     components: &[Arc<dyn Component>],
     readiness: Readiness,
 ) -> Result<PortServices<ProcessService>, Fault> {
-    let Context { config, memory, clock, decode_budget, metrics, authenticator, .. } = &**context;
-    let refusals = Arc::new(Refusals::new(metrics.get(), clock.clone()));
+    let Context { config, memory, clock, decode_budget, metrics, authenticator, refusals, .. } = &**context;
     let gate = authenticator.clone().map(|authenticator| {
         let context = Arc::clone(context);
-        Gate::new(authenticator, refusals).with_own_url(move |parts| own_url(&context.config, parts))
+        Gate::new(authenticator, refusals.clone()).with_own_url(move |parts| own_url(&context.config, parts))
     });
     let pages = Pages::new(context);
     let declared = Arc::new(OnceLock::<Vec<Value>>::new());
@@ -66,14 +63,20 @@ pub(crate) fn build(
 
     let bodies = memory.budget.part("bodies", memory.parts.bodies);
     let bodies = BodyBudget::within(&bodies, config.distributor.max_inflight_bytes, config.distributor.push_timeout);
-    let router = |Endpoints { grpc, http, http_services }, listen_address: &str| {
+    let guard = Guard {
+        confines_routes: confinement::confines_routes(config),
+        confines_members: confinement::confines_cluster(config),
+        origins: own_origins(config),
+        observer: Some(refusals.clone()),
+    };
+    let router = |Endpoints { grpc, http, http_services }| {
         http_services
             .into_iter()
             .fold(Router::new(grpc), Router::plain_service)
             .plain(http)
             .gate(gate.clone())
-            .origins(own_origins(config, listen_address))
-            .tenancy(Tenancy::new(config.multitenancy_enabled))
+            .guard(guard.clone())
+            .tenancy(tenancy(config))
             .observer(metrics.get::<RequestMetrics>())
             .clock(clock.clone())
             .max_timeout(config.querier.timeout)
@@ -86,10 +89,9 @@ pub(crate) fn build(
     let network = context.peers.network.clone();
     let internal = StoreServer { local, queue, decode_budget: decode_budget.clone(), network };
     let internal = (!context.is_standalone).then(|| internal.into_router());
-    let http = router(public, &config.server.http_listen_address);
-    let http = http.path_prefix(&config.server.path_prefix).internal(internal).build()?;
-    let extra = router(otlp, "").build()?;
-    let admin = router(admin, &config.admin_server.http_listen_address).build()?.for_admin_port();
+    let http = router(public).path_prefix(&config.server.path_prefix).internal(internal).build()?;
+    let extra = router(otlp).build()?;
+    let admin = router(admin).build()?.for_admin_port();
 
     let ports = [("http", &http), ("otlp", &extra), ("admin", &admin)];
     let rows =
@@ -102,10 +104,22 @@ fn row(port: &str, route: &DeclaredRoute) -> Value {
     json!({ "port": port, "method": route.method, "path": route.path, "role": route.access.as_str() })
 }
 
-/// A server without credentials on a loopback address relies on its address, which DNS rebinding defeats. A local proxy
-/// forwards any `Host`, so the check of that header starts only when the operator has listed the origins.
-fn own_origins(config: &Config, listen_address: &str) -> OwnOrigins {
-    let is_loopback = listen_address == "localhost" || listen_address.parse().is_ok_and(|ip: IpAddr| ip.is_loopback());
-    let origins = config.auth.origins.clone();
-    OwnOrigins { checks_host: is_loopback && config.auth.file.is_none() && !origins.is_empty(), origins }
+/// A server without credentials trusts the peers on loopback, and a browser is such a peer for any page that points its
+/// own name at 127.0.0.1. An open server on loopback is guarded too, if the operator has listed its names.
+fn own_origins(config: &Config) -> OwnOrigins {
+    let auth = &config.auth;
+    let is_named = !auth.origins.is_empty() && confinement::is_loopback(&config.server.http_listen_address);
+    let mut origins = auth.origins.clone();
+    origins.push(config.external_url.clone());
+    OwnOrigins { origins, checks_host: auth.file.is_none() && (!auth.open || is_named) }
+}
+
+fn tenancy(config: &Config) -> Tenancy {
+    if config.multitenancy_enabled {
+        Tenancy::Several
+    } else if config.ignores_tenants() {
+        Tenancy::Ignored
+    } else {
+        Tenancy::Single
+    }
 }

@@ -2,6 +2,7 @@
 
 mod handover;
 mod login;
+mod logouts;
 mod metadata;
 mod used_codes;
 
@@ -23,6 +24,7 @@ use http::request::Parts;
 use http::{StatusCode, Uri};
 use serde_json::{Value, json};
 
+pub(crate) use self::logouts::SharedLogouts;
 use crate::context::Context;
 
 const PATH: &str = "/api/v1/session";
@@ -109,7 +111,18 @@ async fn log_out(State(sessions): State<Arc<Sessions>>, parts: Parts) -> Respons
     // Browsers keep a partitioned cookie beside a plain one, and the setting may have changed since the login.
     let end = |for_frames| sessions.cookie(&parts, is_https(&parts), "", Duration::ZERO, for_frames);
     let ended = [false, true].map(|for_frames| (SET_COOKIE, end(for_frames)));
-    (StatusCode::NO_CONTENT, AppendHeaders(ended)).into_response()
+    let logged_out = match &sessions.gate {
+        Some(gate) => gate.log_out(&parts).await,
+        None => Ok(()),
+    };
+    let response = match logged_out {
+        Ok(()) => StatusCode::NO_CONTENT.into_response(),
+        Err(fault) => plain_response(Fault::unavailable(format!(
+            "the logout cannot be recorded, so a copy of this session works until its end: {}",
+            fault.message
+        ))),
+    };
+    (AppendHeaders(ended), response).into_response()
 }
 
 impl Sessions {

@@ -47,17 +47,8 @@ impl Trust {
         if config.auth.file.is_some() && self.http.is_some() && self.grpc.is_none() {
             tracing::warn!("the gRPC port serves the whole API without TLS: set server.grpc_tls_config too");
         }
-        if config.is_standalone() || self.secret.as_ref().is_some_and(|secret| secret.is_required()) {
-            return;
-        }
-        let remedy = if self.secret.is_some() { "cluster.secret_mode to require" } else { "cluster.secret_file" };
-        if config.auth.file.is_some() {
-            tracing::error!(
-                "internal calls and gossip are open: anybody who reaches the gRPC port reads and writes the profiles of \
-                 all tenants without a credential; set {remedy}"
-            );
-        } else if self.secret.is_some() {
-            tracing::warn!("internal calls and gossip are still open: set {remedy}");
+        if !config.is_standalone() && self.secret.as_ref().is_some_and(|secret| !secret.is_required()) {
+            tracing::warn!("internal calls and gossip are still open: set cluster.secret_mode to require");
         }
     }
 

@@ -1,4 +1,4 @@
-//! The state of the programs and pods that distributors profile.
+//! The state of the programs and pods that distributors profile, and of the peers that they refuse.
 
 use serde::{Deserialize, Serialize};
 
@@ -12,6 +12,22 @@ pub struct TargetsReport {
     pub problems: Vec<String>,
     /// A distributor did not answer.
     pub partial: bool,
+    /// The peers that were refused in the last day, the latest first.
+    pub refused: Vec<RefusedPeer>,
+}
+
+/// The requests from one address that were refused for one reason.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub struct RefusedPeer {
+    pub address: String,
+    /// The label `reason` of `flamestore_auth_refused_total`.
+    pub reason: String,
+    /// The error of the first request.
+    pub message: String,
+    pub user_agent: String,
+    pub requests: u64,
+    pub last_ms: i64,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

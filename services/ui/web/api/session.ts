@@ -72,14 +72,15 @@ export function hasTenant({ allTenants, tenants }: Identity, tenant: string): bo
 /** The tenant of a page. That of its address is never replaced by another one, even if the identity lacks it. */
 export function chooseTenant(identity: Identity, ofAddress: string | null, remembered: string): string {
   if (!identity.multitenancy) return '';
-  if (!identity.authEnabled) return ofAddress ?? remembered;
+  // A server with one tenant refuses the tenant that another server at this address had.
+  if (!identity.authEnabled) return ofAddress ?? (identity.open ? '' : remembered);
   return ofAddress || (hasTenant(identity, remembered) ? remembered : (identity.tenants[0] ?? ''));
 }
 
 export class Sessions {
   constructor(private readonly client: Client) {}
 
-  /** Returns `undefined` if the route is missing: an older server lacks it, and a proxy may not pass it. */
+  /** Returns `undefined` if the route is missing, because a proxy does not pass it. */
   async identity(): Promise<Identity | undefined> {
     try {
       return identityOf(await this.client.json(PATH));

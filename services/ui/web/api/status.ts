@@ -114,6 +114,22 @@ async function optional<T>(answer: Promise<T>): Promise<T | null> {
   }
 }
 
+/** The requests from one address that the server has refused for one reason. */
+export interface RefusedPeer {
+  address: string;
+  userAgent: string;
+  message: string;
+  requests: number;
+  last: number;
+}
+
+/** The sources of profiles, as the distributors see them. */
+export interface Intake {
+  targets: Target[];
+  refused: RefusedPeer[];
+  notes: string[];
+}
+
 export class Status {
   constructor(private readonly client: Client) {}
 
@@ -191,7 +207,7 @@ export class Status {
     await this.client.fetch('api/v1/losses/accept', { method: 'POST' });
   }
 
-  async targets(signal?: AbortSignal): Promise<{ targets: Target[]; notes: string[] }> {
+  async targets(signal?: AbortSignal): Promise<Intake> {
     const answer = fields((await optional(this.client.json('api/v1/status/targets', signal))) ?? {});
     const targets = list(answer.targets, fields).map((t) => ({
       service: string(t.service),
@@ -202,7 +218,14 @@ export class Status {
       dropped: number(t.dropped),
       problems: list(t.problems, fields).map(({ message }) => string(message)),
     }));
-    return { targets, notes: [...list(answer.problems, string), ...list(answer.ignored, string)] };
+    const refused = list(answer.refused, fields).map((peer) => ({
+      address: string(peer.address),
+      userAgent: string(peer.userAgent),
+      message: string(peer.message),
+      requests: number(peer.requests),
+      last: number(peer.lastMs),
+    }));
+    return { targets, refused, notes: [...list(answer.problems, string), ...list(answer.ignored, string)] };
   }
 
   async members(signal?: AbortSignal): Promise<{ now: number; members: Member[] } | null> {

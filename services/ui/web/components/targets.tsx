@@ -1,6 +1,5 @@
-import type { Status, Target } from '../api/status';
+import type { Intake, Target } from '../api/status';
 import { formatCount } from '../query/units';
-import { useLoad } from '../state/load';
 import { Card, Table } from './facts';
 
 /** A cluster can have thousands. `flamectl targets` lists all. */
@@ -24,9 +23,8 @@ function row(target: Target) {
 }
 
 /** The programs and pods that the distributors profile, with what they lack. Nothing is shown if there are none. */
-export function Targets({ status }: { status: Status }) {
-  const { data } = useLoad('targets', (signal) => status.targets(signal));
-  if (!data || data.targets.length + data.notes.length === 0) return null;
+export function Targets({ data }: { data: Intake }) {
+  if (data.targets.length + data.notes.length === 0) return null;
   const sorted = [...data.targets].sort((a, b) => b.problems.length - a.problems.length);
   return (
     <Card title="Recorded programs" wide>

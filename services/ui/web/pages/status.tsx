@@ -5,6 +5,7 @@ import { Card, Facts, Table } from '../components/facts';
 import { Losses } from '../components/losses';
 import { Members } from '../components/members';
 import { Answer } from '../components/notices';
+import { RefusedPeers } from '../components/refused-peers';
 import { buildFacts, Compaction, Queries, Refused, ServerFacts } from '../components/server-facts';
 import { Targets } from '../components/targets';
 import { diskFacts } from '../query/disk';
@@ -135,6 +136,7 @@ export function StatusPage() {
   const limits = useLoad(reader ? `${who} limits` : undefined, (signal) => status.limits(signal));
   const blocks = useLoad(reader ? `${who} blocks` : undefined, (signal) => status.blocks(signal));
   const retention = useLoad(reader ? `${who} retention` : undefined, (signal) => status.retention(signal));
+  const intake = useLoad(may('reader') ? 'targets' : undefined, (signal) => status.targets(signal)).data;
   const monitor = may('monitor') && reading.data !== null;
   const admin = may('admin') && settings.data !== null;
   const links = [
@@ -173,6 +175,7 @@ export function StatusPage() {
           ))}
         </p>
       </Card>
+      {intake && <RefusedPeers peers={intake.refused} />}
       {reader && <Losses status={status} />}
       {monitor && (
         <>
@@ -184,7 +187,7 @@ export function StatusPage() {
           </Card>
         </>
       )}
-      {may('reader') && <Targets status={status} />}
+      {intake && <Targets data={intake} />}
       {admin && <Members status={status} />}
       {reader && <Blocks of={blocks} />}
       {reading.data && has(reading.data.samples, 'pyroscope_compactor_runs_started_total') && (

@@ -10,7 +10,7 @@ section! {
     pub struct MemberlistSection {
         /// Member name in the cluster; empty = the hostname.
         node_name: String = "", active("memberlist.node_name", "memberlist.nodename");
-        /// Gossip listen addresses; empty = all interfaces.
+        /// Gossip listen addresses; empty = all interfaces, or loopback without `cluster.secret_file` and `auth.open`.
         bind_addr: Vec<String> = "", active("memberlist.bind_addr", "memberlist.bind-addr");
         /// Gossip listen port.
         bind_port: u16 = "7946", active("memberlist.bind_port", "memberlist.bind-port");

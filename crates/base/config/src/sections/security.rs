@@ -8,11 +8,15 @@ use crate::setting::{positive, section};
 
 section! {
     pub struct AuthSection {
-        /// File with credentials, their roles and tenants. Empty = every request is allowed.
+        /// File with credentials, their roles and tenants. Without it, the ports serve only loopback.
         file: Option<PathBuf> = "", ours("auth.file", "auth.file");
+        /// Trusts the network. Without `auth.file`, every machine may then push, read and delete profiles. Without
+        /// `cluster.secret_file`, every process may join the cluster.
+        open: bool = "false", ours("auth.open", "auth.open");
         /// Reload interval of credentials, certificates and the cluster secret. SIGHUP reloads them too.
         reload_period: Duration = "10s", ours("auth.reload_period", "auth.reload-period"), positive;
-        /// Further origins of pages that may send changes, such as `https://profiles.example.org`.
+        /// Origins under which a proxy serves this server, such as `https://profiles.example.org`. Their pages may send
+        /// changes, and a server without credentials accepts their names in the header `Host`.
         origins: Vec<String> = "", ours("auth.origins", "auth.origins");
         /// File with an additional key for session cookies, the same in all processes.
         session_key_file: Option<PathBuf> = "", ours("auth.session_key_file", "auth.session-key-file");
@@ -22,7 +26,7 @@ section! {
 section! {
     pub struct ClusterSection {
         /// File with the secrets of the cluster, one per line, for internal calls and gossip. The first is used, all
-        /// are accepted.
+        /// are accepted. Without it, only processes on loopback can join.
         secret_file: Option<PathBuf> = "", ours("cluster.secret_file", "cluster.secret-file");
         /// Only `require` refuses processes without the secret. A running cluster goes through `accept` and `send`
         /// first.

@@ -15,7 +15,7 @@ section! {
         http_listen_port: u16 = "4040", active("server.http_listen_port", "server.http-listen-port");
         /// Maximum open connections per port. The limit of open files can lower it. 0 = 25000.
         http_listen_conn_limit: u64 = "0", active("server.http_listen_conn_limit", "server.http-conn-limit");
-        /// Listen address of the gRPC port; empty = all interfaces.
+        /// Listen address of the gRPC port; empty = that of the HTTP port, or all interfaces in a cluster.
         grpc_listen_address: String = "", active("server.grpc_listen_address", "server.grpc-listen-address");
         /// Port for calls between cluster members. It also serves every public route.
         grpc_listen_port: u16 = "9095", active("server.grpc_listen_port", "server.grpc-listen-port");

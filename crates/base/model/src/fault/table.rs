@@ -60,6 +60,12 @@ table! {
         "send one tenant in the header X-Scope-OrgID, with letters, digits and !-_.*'()";
     NoCredential = "no-credential", Unauthenticated, None, ["auth.file"],
         "The request has no credential, or one that is wrong or expired.", "send a valid token, or a name and a password";
+    LoopbackOnly = "loopback-only", Forbidden, None, ["auth.file", "auth.open"],
+        "The server has no credentials, so it serves only its own machine.",
+        "give the server credentials, or set auth.open on a network that you trust";
+    SingleTenant = "single-tenant", Forbidden, None, ["multitenancy_enabled"],
+        "The request names a tenant, but the server has only the tenant `anonymous`.",
+        "set multitenancy_enabled, or send no tenant";
     Forbidden = "forbidden", Forbidden, None, [], "The client has no permission for this request.", "ask the operator of the server";
     NotFound = "not-found", NotFound, None, [], "The requested object does not exist.", "check the name or the id";
     Conflict = "conflict", Conflict, None, [],

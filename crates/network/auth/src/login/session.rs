@@ -109,12 +109,19 @@ impl<'a> Login<'a> {
     }
 
     /// Returns `None` if the cookie is of another kind, or if its session has ended or has no grant left.
-    pub(crate) fn resume(credentials: &'a Credentials, cookie: &SealedCookie, now_ms: i64) -> Option<Principal> {
+    pub(crate) fn resume(
+        credentials: &'a Credentials,
+        cookie: &SealedCookie,
+        now_ms: i64,
+    ) -> Option<Opened<Principal>> {
         let login = Login::of_session(credentials, cookie, now_ms)?;
-        let Opened { content, end_ms } = login.open::<Content>(cookie, MAX_LIFETIME)?;
-        let end_ms = end_ms.min(content.start_ms.saturating_add(login.client.lifetime.as_millis() as i64));
+        let Opened { content, id } = login.open::<Content>(cookie, MAX_LIFETIME)?;
+        let end_ms = id.end_ms.min(content.start_ms.saturating_add(login.client.lifetime.as_millis() as i64));
         let has_started = content.start_ms.saturating_sub(now_ms) <= MAX_SKEW.as_millis() as i64;
-        login.principal(&content, end_ms).filter(|_| has_started && now_ms < end_ms)
+        if !has_started || now_ms >= end_ms {
+            return None;
+        }
+        Some(Opened { content: login.principal(&content, end_ms)?, id })
     }
 
     fn principal(&self, content: &Content, end_ms: i64) -> Option<Principal> {
@@ -136,7 +143,7 @@ impl<'a> Login<'a> {
 
     pub(super) fn open<T: DeserializeOwned>(&self, cookie: &SealedCookie, lifetime: Duration) -> Option<Opened<T>> {
         let opened = self.credentials.sessions.open(cookie, &self.client.cookie_key, self.now_ms, lifetime)?;
-        Some(Opened { content: serde_json::from_slice(&opened.content).ok()?, end_ms: opened.end_ms })
+        Some(Opened { content: serde_json::from_slice(&opened.content).ok()?, id: opened.id })
     }
 }
 

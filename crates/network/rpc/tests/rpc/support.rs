@@ -136,7 +136,7 @@ pub(crate) fn front(tenancy: bool, seen: Arc<Seen>) -> ProcessService {
         })
         .post(export, Access::Write, async || "plain");
     Router::new(routes)
-        .tenancy(Tenancy::new(tenancy))
+        .tenancy(if tenancy { Tenancy::Several } else { Tenancy::Ignored })
         .observer(seen)
         .caps(caps)
         .plain(plain)

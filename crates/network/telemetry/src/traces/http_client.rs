@@ -16,6 +16,7 @@ pub(super) struct OtlpHttpClient {
 }
 
 impl OtlpHttpClient {
+    #[expect(deprecated, reason = "ring has no post-quantum key exchange, but is much smaller to compile than AWS-LC")]
     pub(super) fn new(timeout: Duration) -> Result<Self, String> {
         let runtime = Handle::try_current().map_err(|e| e.to_string())?;
         // If another part of the process has chosen a TLS implementation, that holds.

@@ -84,7 +84,7 @@ pub(super) fn read_credentials(path: &Path) -> Result<String, Fault> {
     let mut bytes = Vec::new();
     let read = File::open(path).and_then(|file| file.take(MAX_CREDENTIALS_BYTES + 1).read_to_end(&mut bytes));
     let length = read.map_err(|e| refuse(&e))? as u64;
-    let text = flamestore_auth::decode_text(&bytes).map_err(|e| refuse(&e))?;
+    let text = flamestore_codec::text::decode(&bytes).map_err(|e| refuse(&e))?;
     match text.trim() {
         line if line.is_empty() || line.contains(char::is_control) || length > MAX_CREDENTIALS_BYTES => {
             Err(refuse(&"the file must have one line, with user:password or a bearer token"))

@@ -3,14 +3,13 @@
 use std::fmt;
 use std::fs::File;
 use std::io::Read;
-use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use flamestore_codec::text;
 use flamestore_config::masked;
-use flamestore_model::Fault;
+use flamestore_model::{Fault, web_url};
 use flamestore_tasks::blocking;
-use reqwest::Url;
 
 use crate::outbound::Outbound;
 
@@ -32,10 +31,7 @@ impl RuntimeFile {
     /// Whether the file comes from another machine without TLS.
     pub(super) fn is_unprotected(&self) -> bool {
         let RuntimeFile::Url(url) = self else { return false };
-        let is_loopback = |host: &str| {
-            host == "localhost" || host.trim_matches(['[', ']']).parse().is_ok_and(|ip: IpAddr| ip.is_loopback())
-        };
-        url.starts_with("http://") && !Url::parse(url).is_ok_and(|url| url.host_str().is_some_and(is_loopback))
+        web_url::parse(url).is_none_or(|url| url.scheme() == "http" && !web_url::is_loopback(&url))
     }
 
     /// `timeout` is for the whole response of a server.
@@ -50,7 +46,7 @@ impl RuntimeFile {
             }
             RuntimeFile::Url(url) => outbound.fetch(url, timeout, MAX_BYTES).await.map_err(|fault| fault.to_string()),
         };
-        let text = bytes.and_then(|bytes| String::from_utf8(bytes).map_err(|e| e.to_string()));
+        let text = bytes.and_then(|bytes| text::decode(&bytes).map_err(|e| e.to_string()));
         text.map_err(|why| Fault::invalid(format!("cannot read the runtime file {self}: {why}")))
     }
 }
