@@ -7,8 +7,7 @@ use std::path::{Path, PathBuf};
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Args, ValueEnum};
 use flamestore_auth::{
-    AccessRole, CredentialsError, NewCredential, NewSecret, TenantScope, decode_text, new_token, parse_expiry,
-    token_sha256,
+    AccessRole, CredentialsError, NewCredential, NewSecret, TenantScope, new_token, parse_expiry, token_sha256,
 };
 use flamestore_model::{TenantId, time_text};
 use serde_json::json;
@@ -151,7 +150,8 @@ fn edit(
     let mut file = File::options().read(true).write(true).create(create).truncate(false).open(path).map_err(failed)?;
     let mut old = Vec::new();
     file.lock().and_then(|()| file.read_to_end(&mut old)).map_err(failed)?;
-    let new = decode_text(&old).and_then(|text| change(&text)).map_err(|error| Failure::usage(error).at(&name))?;
+    let text = flamestore_codec::text::decode(&old).map_err(|error| Failure::usage(error).at(&name))?;
+    let new = change(&text).map_err(|error| Failure::usage(error).at(&name))?;
     let mut write = |bytes: &[u8]| {
         file.rewind()?;
         file.write_all(bytes)?;

@@ -4,4 +4,5 @@
 pub mod fields;
 pub mod gzip;
 pub mod reader;
+pub mod text;
 pub mod wire;

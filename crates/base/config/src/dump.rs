@@ -1,6 +1,7 @@
 //! The configuration in effect as YAML, for the status pages. Secrets are masked.
 
 use flamestore_limits::{Limits, SPECS};
+use flamestore_model::web_url::{self, Position};
 use serde_json::{Map, Value};
 
 use crate::key::KeyKind;
@@ -85,15 +86,10 @@ fn scrape_targets(key: &str, value: &Value) -> Value {
 
 /// Masks all of a text in which the credentials cannot be told from the rest.
 fn masked_url(url: &str) -> String {
-    let is_plain = |shown: &str| {
-        let Some((_, rest)) = shown.split_once("://").filter(|(scheme, _)| matches!(*scheme, "http" | "https")) else {
-            return false;
-        };
-        let place = rest.trim_start_matches(MASK).trim_start_matches('@');
-        let port = place.split(['/', '?']).next().and_then(|host| host.rsplit(']').next()?.split_once(':'));
-        !place.contains('@') && port.is_none_or(|(_, port)| port.parse::<u16>().is_ok())
-    };
-    Some(masked(url).into_owned()).filter(|shown| is_plain(shown)).unwrap_or_else(|| MASK.into())
+    let shown = masked(url);
+    // A slash or a hash in a password ends the host too early.
+    let is_masked = web_url::parse(&shown).is_some_and(|url| !url[Position::BeforeHost..].contains('@'));
+    if is_masked { shown.into_owned() } else { MASK.into() }
 }
 
 fn insert(map: &mut Map<String, Value>, path: &str, value: Value) {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use flamestore_model::web_url;
 use serde::{Deserialize, Serialize};
 
 const PLACEHOLDERS: [&str; 4] = ["{repository}", "{ref}", "{path}", "{line}"];
@@ -34,12 +35,13 @@ impl SourceHost {
             "gitea" => return Ok(SourceHost::Gitea),
             _ => {}
         }
-        let url = text.strip_prefix("https://").or_else(|| text.strip_prefix("http://"));
-        let Some((_, rest)) = url.and_then(|url| url.split_once('/')).filter(|(host, _)| is_host(host)) else {
+        let has_fixed_host =
+            |url: web_url::Url| is_host(web_url::host_and_port(&url)) && !web_url::has_credentials(&url);
+        if !web_url::parse(&text).is_some_and(has_fixed_host) {
             return Err("use github, gitlab, gitea, or a template that starts with https://HOST/ or http://HOST/");
-        };
-        let fixed = PLACEHOLDERS.iter().fold(rest.to_owned(), |rest, placeholder| rest.replace(placeholder, ""));
-        if !rest.contains("{path}") || fixed.contains(|c: char| !c.is_ascii_graphic() || matches!(c, '{' | '}')) {
+        }
+        let fixed = PLACEHOLDERS.iter().fold(text.clone(), |rest, placeholder| rest.replace(placeholder, ""));
+        if !text.contains("{path}") || fixed.contains(|c: char| !c.is_ascii_graphic() || matches!(c, '{' | '}')) {
             return Err("a template needs {path}, may have {repository}, {ref} and {line}, and has no spaces");
         }
         Ok(SourceHost::Template(text))

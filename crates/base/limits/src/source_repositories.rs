@@ -1,5 +1,6 @@
 //! The repositories whose source text a tenant may read.
 
+use flamestore_model::web_url;
 use serde::{Deserialize, Serialize};
 
 use crate::source_hosts::is_host;
@@ -41,15 +42,19 @@ impl SourceRepositories {
 
 impl ListedRepository {
     fn parse(text: String) -> Option<ListedRepository> {
-        let url = text.to_ascii_lowercase();
-        let (scheme, rest) = url.split_once("://").filter(|(scheme, _)| matches!(*scheme, "http" | "https"))?;
-        let (host, path) = rest.trim_end_matches('/').split_once('/')?;
+        let url = web_url::parse(&text)?;
+        // The parser resolves `acme/../*` to `*`, which would allow more than the entry names.
+        if !web_url::is_base(&url) || web_url::has_credentials(&url) || text.contains("/../") || text.contains('%') {
+            return None;
+        }
+        let host = web_url::host_and_port(&url);
+        let path = url.path().trim_matches('/').to_ascii_lowercase();
         let mut segments: Vec<String> = path.trim_end_matches(".git").split('/').map(str::to_owned).collect();
         let is_prefix = segments.pop_if(|last| last == "*").is_some();
         let is_valid = is_host(host) && segments.iter().all(|it| is_name(it)) && (is_prefix || segments.len() > 1);
         is_valid.then(|| ListedRepository {
             text,
-            scheme: scheme.to_owned(),
+            scheme: url.scheme().to_owned(),
             host: host.to_owned(),
             segments,
             is_prefix,
@@ -104,7 +109,15 @@ mod tests {
 
     #[test]
     fn an_invalid_entry_is_not_repeated() {
-        for text in ["git/a/b", "https://git", "https://git/a", "https://git/a/b*", "https://u:hush@git/a/b"] {
+        for text in [
+            "git/a/b",
+            "https://git",
+            "https://git/a",
+            "https://git/a/b*",
+            "https://git/a/../*",
+            "https://git/a/b?c",
+            "https://u:hush@git/a/b",
+        ] {
             let error = SourceRepositories::try_from(vec![text.to_owned()]).unwrap_err();
             assert!(error.starts_with("write entry 1 as") && !error.contains("hush"), "{error}");
         }

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use flamestore_model::Fault;
+use flamestore_model::time::SECOND_NANOS;
 use serde::de::{MapAccess, Visitor};
 use serde::ser::SerializeMap;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -377,7 +378,6 @@ limits! {
 
 /// One MiB, which is what the `_mb` limits count in.
 const MIB: f64 = 1_048_576.0;
-const NANOS_PER_SECOND: f64 = 1e9;
 
 impl Limits {
     /// Bytes a second a tenant may push.
@@ -435,7 +435,7 @@ impl Limits {
                 LimitKind::Bool => value.as_bool().map(|b| if b { 1.0 } else { 0.0 }),
                 LimitKind::Int | LimitKind::Float => value.as_f64(),
                 LimitKind::Duration => {
-                    value.as_str()?.parse::<HumanDuration>().ok().map(|d| d.nanos() as f64 / NANOS_PER_SECOND)
+                    value.as_str()?.parse::<HumanDuration>().ok().map(|d| d.nanos() as f64 / SECOND_NANOS as f64)
                 }
                 LimitKind::Text | LimitKind::Structured => None,
             };

@@ -26,6 +26,7 @@ pub mod requests;
 pub mod select;
 pub mod selector;
 pub mod senders;
+pub mod shell;
 pub mod short_types;
 pub mod stacks;
 pub mod tenant;
@@ -33,6 +34,7 @@ pub mod time;
 pub mod time_text;
 pub mod unit;
 pub mod values;
+pub mod web_url;
 
 pub use annotation::{Annotation, Note};
 pub use completeness::{Completeness, Missing};

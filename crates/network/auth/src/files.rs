@@ -4,6 +4,7 @@ use std::fs::File;
 use std::io::{ErrorKind, Read};
 use std::path::{Path, PathBuf};
 
+use flamestore_codec::text;
 use ring::digest::{Context, SHA256};
 
 use crate::error::{CredentialsError, fail};
@@ -73,19 +74,6 @@ fn read(path: &Path) -> std::io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-/// Decodes a file in UTF-8, or in UTF-16 with a byte-order mark. The result has no such mark.
-///
-/// # Errors
-/// The file has another encoding.
-pub fn decode_text(bytes: &[u8]) -> Result<String, CredentialsError> {
-    let utf16 = |bytes: &[u8], unit: fn([u8; 2]) -> u16| match bytes.as_chunks::<2>() {
-        (units, []) => char::decode_utf16(units.iter().copied().map(unit)).collect::<Result<String, _>>().ok(),
-        _ => None,
-    };
-    let text = match bytes {
-        [0xff, 0xfe, rest @ ..] => utf16(rest, u16::from_le_bytes),
-        [0xfe, 0xff, rest @ ..] => utf16(rest, u16::from_be_bytes),
-        [0xef, 0xbb, 0xbf, rest @ ..] | rest => String::from_utf8(rest.to_vec()).ok(),
-    };
-    text.filter(|text| !text.contains('\0')).map_or_else(|| fail("the file is not UTF-8 text: save it as UTF-8"), Ok)
+pub(crate) fn decode_text(bytes: &[u8]) -> Result<String, CredentialsError> {
+    text::decode(bytes).or_else(|error| fail(error.to_string()))
 }

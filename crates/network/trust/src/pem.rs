@@ -63,7 +63,7 @@ fn private_key(inputs: &mut Inputs, source: &TextSource) -> Result<PrivateKeyDer
 }
 
 fn text(inputs: &mut Inputs, source: &TextSource) -> Result<String, Fault> {
-    let lines = inputs.lines(source)?.join(&b'\n');
+    let lines = inputs.lines(source)?.join("\n");
     // Files without a final line break may have been concatenated.
-    Ok(String::from_utf8_lossy(&lines).replace("----------", "-----\n-----") + "\n")
+    Ok(lines.replace("----------", "-----\n-----") + "\n")
 }

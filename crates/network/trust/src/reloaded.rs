@@ -5,6 +5,7 @@ use std::fs::File;
 use std::io::Read;
 use std::sync::Arc;
 
+use flamestore_codec::text::{UTF_8, to_utf8};
 use flamestore_config::sections::{TextPlace, TextSource};
 use flamestore_model::Fault;
 use parking_lot::Mutex;
@@ -12,26 +13,25 @@ use tokio::sync::watch;
 
 /// Maximum size of a file. A bundle of all public CAs has about 200 KiB.
 const MAX_BYTES: u64 = 4 << 20;
-/// The byte-order marks of UTF-8 and, without their zeros, of UTF-16 and UTF-32.
-const BYTE_ORDER_MARKS: [&[u8]; 3] = [&[0xef, 0xbb, 0xbf], &[0xff, 0xfe], &[0xfe, 0xff]];
-/// Some programs for Windows end a file with this character.
-const SUBSTITUTE: u8 = 0x1a;
 
 /// The content of each source that a value was built from.
 #[derive(Default)]
 pub(crate) struct Inputs(Vec<(TextSource, Vec<u8>)>);
 
 impl Inputs {
-    /// Returns the lines of an ASCII text in any Unicode encoding, without white space around them.
-    pub(crate) fn lines(&mut self, source: &TextSource) -> Result<Vec<Vec<u8>>, Fault> {
-        let mut bytes = read(source)?;
-        self.0.push((source.clone(), bytes.clone()));
-        bytes.retain(|byte| ![0, SUBSTITUTE].contains(byte));
-        // Files that were concatenated have a mark in the middle.
-        let lines = bytes.split(|byte| matches!(byte, b'\r' | b'\n')).map(|line| {
-            BYTE_ORDER_MARKS.iter().find_map(|mark| line.strip_prefix(*mark)).unwrap_or(line).trim_ascii().to_vec()
-        });
-        Ok(lines.collect())
+    /// Returns the lines of a text, without white space around them. Its comments may have any encoding.
+    pub(crate) fn lines(&mut self, source: &TextSource) -> Result<Vec<String>, Fault> {
+        let bytes = read(source)?;
+        let text = String::from_utf8_lossy(&to_utf8(&bytes, UTF_8)).into_owned();
+        self.0.push((source.clone(), bytes));
+        if text.contains('\0') {
+            return Err(invalid(
+                source,
+                "is not UTF-8 text: save it as UTF-8, and certificates and keys in PEM format",
+            ));
+        }
+        // Files that were concatenated have a byte-order mark in the middle.
+        Ok(text.split(['\r', '\n']).map(|line| line.trim_start_matches('\u{feff}').trim_ascii().to_owned()).collect())
     }
 
     fn are_current(&self) -> bool {

@@ -86,15 +86,15 @@ impl ClusterSecret {
 impl Keys {
     fn read(source: &TextSource, inputs: &mut Inputs) -> Result<Self, Fault> {
         let mut keys = Vec::new();
-        for line in inputs.lines(source)?.iter().filter(|line| line.first().is_some_and(|first| *first != b'#')) {
-            if line.len() < MIN_SECRET_BYTES || !line.iter().all(|byte| matches!(byte, b' '..=b'~')) {
+        for line in inputs.lines(source)?.iter().filter(|line| !line.is_empty() && !line.starts_with('#')) {
+            if line.len() < MIN_SECRET_BYTES || !line.bytes().all(|byte| matches!(byte, b' '..=b'~')) {
                 let rule = format_args!("at least {MIN_SECRET_BYTES} ASCII characters, as from `openssl rand -hex 32`");
                 return Err(invalid(source, format_args!("needs {rule}, in secret {}", keys.len() + 1)));
             }
             if keys.len() == MAX_SECRETS {
                 return Err(invalid(source, format_args!("has more than {MAX_SECRETS} secrets")));
             }
-            keys.push(Key::derive(line).map_err(|_| Fault::internal("cannot derive a key"))?);
+            keys.push(Key::derive(line.as_bytes()).map_err(|_| Fault::internal("cannot derive a key"))?);
         }
         let mut keys = keys.into_iter();
         Ok(Keys { first: keys.next().ok_or_else(|| invalid(source, "has no secret"))?, others: keys.collect() })

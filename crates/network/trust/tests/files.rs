@@ -55,7 +55,7 @@ fn as_people_save(text: &str) -> Vec<Vec<u8>> {
     vec![
         text.trim_end().into(),
         text.replace('\n', "\r").into(),
-        format!("# Schlüssel\n\n  {}\x1a", text.replace('\n', " \n\t")).into(),
+        format!("# Schlüssel\n\n  {}", text.replace('\n', " \n\t")).into(),
         marked.encode_utf16().flat_map(u16::to_le_bytes).collect(),
         marked.encode_utf16().flat_map(u16::to_be_bytes).collect(),
         marked.into(),
@@ -81,6 +81,7 @@ fn unusable_pem_names_the_key_and_the_cause() {
     for (certificate, key, config_key, cause) in [
         ("", &*key, "cert_file", "has no certificate"),
         (&key, &certificate, "cert_file", "has no certificate"),
+        (&certificate.replace("", "\0"), &key, "cert_file", "save it as UTF-8"),
         (&certificate[..200], &key, "cert_file", "incomplete"),
         (&certificate, &certificate, "key_file", "has no private key"),
         (&certificate, &encrypted, "key_file", "has an encrypted key"),

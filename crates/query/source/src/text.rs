@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use flamestore_codec::text::{UTF_8, to_utf8};
 use flamestore_model::frame::without_position;
 
 use crate::answer::{Absence, AbsenceReason};
@@ -92,17 +93,7 @@ pub fn with_line_feeds(path: &str, text: &str) -> String {
 
 /// Decodes UTF-8, or UTF-16 with a byte-order mark. Other bytes are read as Latin-1.
 pub fn decode(bytes: &[u8]) -> String {
-    let utf16 = |bytes: &[u8], unit: fn([u8; 2]) -> u16| {
-        String::from_utf16_lossy(&bytes.as_chunks().0.iter().map(|pair| unit(*pair)).collect::<Vec<_>>())
-    };
-    match bytes {
-        [0xff, 0xfe, rest @ ..] => utf16(rest, u16::from_le_bytes),
-        [0xfe, 0xff, rest @ ..] => utf16(rest, u16::from_be_bytes),
-        [0xef, 0xbb, 0xbf, rest @ ..] | rest => utf8_or_latin1(rest),
-    }
-}
-
-fn utf8_or_latin1(bytes: &[u8]) -> String {
+    let bytes = to_utf8(bytes, UTF_8);
     let latin1 = |byte: &u8| Some(char::from(*byte)).filter(|c| !c.is_control()).unwrap_or(char::REPLACEMENT_CHARACTER);
     let mut text = String::with_capacity(bytes.len());
     for chunk in bytes.utf8_chunks() {

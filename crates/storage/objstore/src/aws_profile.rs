@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use flamestore_codec::text;
 use flamestore_model::Fault;
 
 use crate::environment::Environment;
@@ -25,7 +26,7 @@ pub(crate) fn keys(env: Environment<'_>) -> Result<Option<Keys>, Fault> {
         return Ok(None);
     };
     let profile = env("AWS_PROFILE");
-    match std::fs::read_to_string(&file) {
+    match std::fs::read(&file).and_then(|bytes| text::decode(&bytes).map_err(std::io::Error::other)) {
         Ok(text) => {
             let found = parse(&text, profile.as_deref().unwrap_or("default"));
             match profile {

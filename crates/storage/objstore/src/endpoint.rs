@@ -1,6 +1,10 @@
 //! The address of a store, as `host[:port]` or as a URL.
 
 use flamestore_model::Fault;
+use flamestore_model::web_url::{self, Position, Url};
+
+/// Stands in for a missing scheme. It has no default port, so `host:443` keeps its port for plain HTTP.
+const NO_SCHEME: &str = "none";
 
 /// A host, and whether plain HTTP is used.
 #[derive(Debug, PartialEq, Eq)]
@@ -13,22 +17,24 @@ pub(crate) struct Endpoint {
 impl Endpoint {
     /// Parses the value of the configuration key `key`. Without a scheme, HTTPS is used.
     pub(crate) fn parse(key: &str, text: &str) -> Result<Self, Fault> {
-        let (plain, host) = match text.trim().split_once("://") {
-            None => (false, text.trim()),
-            Some((scheme, host)) if scheme.eq_ignore_ascii_case("https") => (false, host),
-            Some((scheme, host)) if scheme.eq_ignore_ascii_case("http") => (true, host),
-            Some((scheme, _)) => {
-                return Err(Fault::invalid(format!(
-                    "{key} is {scheme}://...: write the http or https address of the store, without the bucket"
-                )));
+        let trimmed = text.trim();
+        let whole = if trimmed.contains("://") { trimmed.to_owned() } else { format!("{NO_SCHEME}://{trimmed}") };
+        let is_address = |url: &Url| url.has_host() && web_url::is_base(url) && !web_url::has_credentials(url);
+        let is_one_word = !trimmed.contains(|c: char| c.is_whitespace() || c.is_control() || c == '\\');
+        let url = match Url::parse(&whole) {
+            Ok(url) if is_one_word && is_address(&url) => url,
+            _ => {
+                let shown = if trimmed.contains(['@', '?']) { String::new() } else { format!(" {text:?}, which is") };
+                return Err(Fault::invalid(format!("{key} is{shown} not a host such as s3.example.com:9000")));
             }
         };
-        let host = host.trim_end_matches('/');
-        let bad = |c: char| c.is_whitespace() || c.is_control() || "@?#\\".contains(c);
-        if host.is_empty() || host.starts_with(['/', ':']) || host.contains(bad) {
-            return Err(Fault::invalid(format!("{key} is {text:?}, which is not a host such as s3.example.com:9000")));
+        let scheme = url.scheme();
+        if !matches!(scheme, "http" | "https" | NO_SCHEME) {
+            return Err(Fault::invalid(format!(
+                "{key} is {scheme}://...: write the http or https address of the store, without the bucket"
+            )));
         }
-        Ok(Endpoint { plain, host: host.to_owned() })
+        Ok(Endpoint { plain: scheme == "http", host: url[Position::BeforeHost..].trim_end_matches('/').to_owned() })
     }
 
     /// Removes the bucket from the end of the path, where consoles show it. The client adds it to each request.
@@ -60,10 +66,13 @@ mod tests {
         let parse = |text| Endpoint::parse("k", text).map(|e| e.url()).map_err(|f| f.to_string());
         assert_eq!(parse("minio:9000"), Ok("https://minio:9000".into()));
         assert_eq!(parse("http://minio:9000/"), Ok("http://minio:9000".into()));
+        assert_eq!(parse("[::1]:443"), Ok("https://[::1]:443".into()));
         assert_eq!(parse("https://h/path/"), Ok("https://h/path".into()));
         assert_eq!(parse(" HTTP://minio:9000\n"), Ok("http://minio:9000".into()));
-        for bad in ["", "http://", "s3://b", "ftp://h", "://", ":9000", "a b", "key:secret@h", "h?x=1"] {
-            assert!(parse(bad).is_err(), "{bad:?}");
+        for bad in
+            ["", "http://", "s3://b", "ftp://h", "://", ":9000", "a b", "key:secret@h", "h?x=1", "h:port", "h:99999"]
+        {
+            assert!(!parse(bad).unwrap_err().contains("secret"), "{bad:?}");
         }
     }
 

@@ -4,7 +4,8 @@ use std::fmt;
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
-use http::{HeaderValue, Uri};
+use flamestore_model::web_url::{self, Position};
+use http::HeaderValue;
 use percent_encoding::percent_decode_str;
 
 use crate::cli::Connection;
@@ -83,32 +84,18 @@ fn given(value: Option<&str>) -> Option<&str> {
 fn split_url(text: &str) -> Result<(String, Option<String>), Failure> {
     let shown = if text.contains(['@', '?']) { String::new() } else { format!(" {text:?}") };
     let wrong = |why: &str| Failure::usage(format!("--url{shown} {why}: write http://host:4040 or https://host"));
-    let url: Uri = text.parse().map_err(|_| wrong("is no address"))?;
-    if !matches!(url.scheme_str(), Some("http" | "https")) {
-        return Err(wrong("does not begin with http:// or https://"));
-    }
-    if url.query().is_some() {
-        return Err(wrong("has a query"));
-    }
-    let text = text.trim_end_matches('/');
-    match url.authority().and_then(|authority| authority.as_str().rsplit_once('@')) {
-        Some((userinfo, _)) => {
-            let pair = if userinfo.contains(':') { userinfo.to_owned() } else { format!("{userinfo}:") };
-            Ok((
-                text.replacen(&format!("{userinfo}@"), "", 1),
-                Some(percent_decode_str(&pair).decode_utf8_lossy().into()),
-            ))
+    let url = match web_url::parse(text) {
+        Some(url) if web_url::is_base(&url) => url,
+        // A slash, a question mark or a hash in a password ends the host too early.
+        _ if text.contains("://") && text.contains('@') => {
+            return Err(wrong("is no address, or has a password with a character that needs --basic-auth"));
         }
-        // A slash or a hash in a password ends the host too early.
-        None if text.contains('@') && url.port().is_none() && url.authority().is_some_and(has_port_text) => {
-            Err(wrong("has a password with a character that needs --basic-auth"))
-        }
-        None => Ok((text.to_owned(), None)),
-    }
-}
-
-fn has_port_text(authority: &http::uri::Authority) -> bool {
-    authority.as_str() != authority.host()
+        Some(_) => return Err(wrong("has a query or a fragment")),
+        None => return Err(wrong("is no address that begins with http:// or https://")),
+    };
+    let address = format!("{}://{}", url.scheme(), url[Position::BeforeHost..].trim_end_matches('/'));
+    let pair = format!("{}:{}", url.username(), url.password().unwrap_or_default());
+    Ok((address, web_url::has_credentials(&url).then(|| percent_decode_str(&pair).decode_utf8_lossy().into())))
 }
 
 #[cfg(test)]

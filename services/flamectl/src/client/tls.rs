@@ -4,7 +4,7 @@ use std::fmt;
 use std::path::Path;
 use std::sync::Arc;
 
-use flamestore_auth::decode_text;
+use flamestore_codec::text;
 use flamestore_trust::{Cas, ServerTrust};
 use rustls::ClientConfig;
 use rustls::pki_types::pem::PemObject;
@@ -18,6 +18,7 @@ pub(super) fn trust(connection: &Connection) -> Result<ServerTrust, Failure> {
     Cas::new(certificates(path)?).map(ServerTrust::Only).map_err(|error| invalid(path, error))
 }
 
+#[expect(deprecated, reason = "ring has no post-quantum key exchange, but is much smaller to compile than AWS-LC")]
 pub(super) fn config(connection: &Connection, trust: ServerTrust) -> Result<ClientConfig, Failure> {
     let builder = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
         .with_safe_default_protocol_versions()
@@ -69,7 +70,7 @@ fn pem(path: &Path) -> Result<String, Failure> {
         return Err(Failure::usage("--tls-ca, --tls-cert and --tls-key take the path of a file, not its content"));
     }
     let bytes = std::fs::read(path).map_err(|error| invalid(path, error))?;
-    decode_text(&bytes).map_err(|_| invalid(path, "the file is not text: use a PEM file"))
+    text::decode(&bytes).map_err(|_| invalid(path, "the file is not text: use a PEM file"))
 }
 
 fn invalid(path: &Path, why: impl fmt::Display) -> Failure {

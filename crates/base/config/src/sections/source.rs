@@ -4,6 +4,8 @@ use std::collections::HashMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use flamestore_model::web_url;
+
 use crate::key::ours;
 use crate::setting::{at_least_one, positive, section};
 
@@ -31,8 +33,8 @@ fn api_urls(entries: Vec<String>) -> Result<HashMap<String, String>, String> {
     let read = |entry: &String| {
         let (host, url) = entry.trim().split_once(char::is_whitespace)?;
         let url = url.trim().trim_end_matches('/');
-        let is_plain = url.starts_with("https://") || url.starts_with("http://");
-        let is_valid = is_plain && !host.contains('/') && !url.contains(['@', '?', '#', ' ']);
+        let is_plain = web_url::parse(url).is_some_and(|url| web_url::is_base(&url) && !web_url::has_credentials(&url));
+        let is_valid = is_plain && !host.contains('/') && !url.contains(['@', ' ']);
         is_valid.then(|| (host.to_ascii_lowercase(), url.to_owned()))
     };
     let urls: Option<_> = entries.iter().map(read).collect();

@@ -1,9 +1,9 @@
 //! Rejects binary messages with unknown fields in filters, like the JSON reader.
 
+use flamestore_codec::fields::{FieldValue, Fields};
 use flamestore_model::Fault;
 
 use super::schema::{MessageIndex, Schema, Shape};
-use super::write::varint;
 
 /// Maximum depth at which filters are searched. No message of the API has a filter at a greater depth.
 const MAX_DEPTH: usize = 8;
@@ -31,8 +31,7 @@ impl Schema {
 
     fn check_within(&self, index: usize, wire: &[u8], depth: usize) -> Result<(), Fault> {
         let Some(message) = self.messages.get(index) else { return Ok(()) };
-        let mut at = 0;
-        while let Some((number, value)) = next(wire, &mut at) {
+        for (number, value) in Fields::of(wire).flatten() {
             match message.field(number) {
                 None if message.strict => {
                     return Err(Fault::invalid(format!(
@@ -41,7 +40,7 @@ impl Schema {
                     )));
                 }
                 Some((_, field)) if depth > 0 => {
-                    if let (Some(inner), Some(value)) = (field.shape.message(), value) {
+                    if let (Some(inner), FieldValue::Bytes(value)) = (field.shape.message(), value) {
                         self.check_within(inner, value, depth - 1)?;
                     }
                 }
@@ -59,23 +58,6 @@ impl Shape {
             _ => None,
         }
     }
-}
-
-/// Reads the next field. Returns its number, and its value if it is length-delimited.
-fn next<'w>(wire: &'w [u8], at: &mut usize) -> Option<(u32, Option<&'w [u8]>)> {
-    let tag = varint(wire, at, wire.len())?;
-    let number = u32::try_from(tag >> 3).ok()?;
-    let length = match tag & 7 {
-        0 => return varint(wire, at, wire.len()).map(|_| (number, None)),
-        1 => 8,
-        5 => 4,
-        2 => usize::try_from(varint(wire, at, wire.len())?).ok()?,
-        _ => return None,
-    };
-    let end = at.checked_add(length)?;
-    let value = wire.get(*at..end)?;
-    *at = end;
-    Some((number, (tag & 7 == 2).then_some(value)))
 }
 
 #[cfg(test)]

@@ -255,7 +255,7 @@ impl Writer<'_> {
 }
 
 #[inline]
-pub(super) fn varint(wire: &[u8], at: &mut usize, end: usize) -> Option<u64> {
+fn varint(wire: &[u8], at: &mut usize, end: usize) -> Option<u64> {
     let mut rest = wire.get(*at..end)?;
     let value = flamestore_codec::wire::read_varint(&mut rest)?;
     *at = end - rest.len();

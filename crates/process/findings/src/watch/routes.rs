@@ -89,7 +89,7 @@ struct Acceptance {
 impl Acceptance {
     fn parse(json: &[u8]) -> Result<Self, Fault> {
         let expected = "the body must be a JSON object with id or service";
-        let json = flamestore_auth::decode_text(json).map_err(|_| Fault::invalid(format!("{expected}, in UTF-8")))?;
+        let json = flamestore_codec::text::decode(json).map_err(|_| Fault::invalid(format!("{expected}, in UTF-8")))?;
         let parsed: Acceptance = serde_json::from_str(&json).map_err(|e| Fault::invalid(format!("{expected}: {e}")))?;
         if parsed.id.is_none() && parsed.service.is_none() { Err(Fault::invalid(expected)) } else { Ok(parsed) }
     }
