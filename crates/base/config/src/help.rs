@@ -34,7 +34,7 @@ A database for continuous profiles. Values come from the defaults, then from the
   -config.file path
         YAML file to read.
   -config.expand-env
-        Puts ${VAR} and ${VAR:-default} of the environment into that file before it is read.
+        Puts ${VAR} and ${VAR:-default} of the environment into the values of that file.
   -version, -modules, -help, -help-all
         Prints and ends.
 ";

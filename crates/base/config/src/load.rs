@@ -3,12 +3,14 @@
 
 use std::io;
 
+use flamestore_codec::text;
 use flamestore_model::Fault;
 use serde_json::Value;
 
 use crate::config::Config;
+use crate::expand::Variables;
 use crate::flags::{self, Print};
-use crate::key::{Key, KeyStatus, Subtree};
+use crate::key::{Key, KeyKind, KeyStatus, Subtree};
 use crate::keys::registry;
 use crate::values::ConfigValues;
 use crate::yaml::{self, Content};
@@ -33,8 +35,8 @@ impl LoadContext {
     /// The environment and files of this process.
     pub fn of_process(version: impl Into<String>) -> Self {
         LoadContext {
-            env: Box::new(|name| std::env::var(name).ok()),
-            read_file: Box::new(|path| std::fs::read_to_string(path)),
+            env: Box::new(|name| Some(std::env::var_os(name)?.to_string_lossy().into_owned())),
+            read_file: Box::new(|path| text::decode(&std::fs::read(path)?).map_err(io::Error::other)),
             version: version.into(),
         }
     }
@@ -132,6 +134,10 @@ fn hidden_reason(key: &Key) -> String {
     )
 }
 
+fn is_in_brackets(content: &Content) -> bool {
+    matches!(content, Content::Scalar(Value::String(text)) if text.starts_with('[') && text.ends_with(']'))
+}
+
 /// Collects values and notes.
 #[derive(Default)]
 struct Gathered {
@@ -148,11 +154,13 @@ impl Gathered {
     fn read_file(&mut self, path: &str, expand_env: bool, world: &LoadContext) -> Result<Content, Fault> {
         let mut text = (world.read_file)(path)
             .map_err(|e| Fault::invalid(format!("cannot read the configuration file {path}: {e}")))?;
+        let mut variables = Variables::default();
         if expand_env && text.contains("${") {
             let unexpanded = self.unexpanded.insert(text);
-            text = expand::expand(unexpanded, &world.env).map_err(|why| Fault::invalid(format!("{path}: {why}")))?;
+            (text, variables) = expand::with_placeholders(unexpanded, &world.env)
+                .map_err(|why| Fault::invalid(format!("{path}: {why}")))?;
         }
-        yaml::parse(&text).map_err(|why| Fault::invalid(format!("{path} is not valid YAML: {why}")))
+        yaml::parse_with(&text, &variables).map_err(|why| Fault::invalid(format!("{path} is not valid YAML: {why}")))
     }
 
     /// A problem of the typed configuration begins with its key. A rule, such as "must be set", quotes no value.
@@ -184,9 +192,12 @@ impl Gathered {
                 let has_variable = self.unexpanded.as_ref().is_some_and(|text| !node.content.occurs_in(text));
                 if has_variable {
                     self.expanded_keys.push(key);
+                    if key.kind == KeyKind::List && is_in_brackets(&node.content) {
+                        problems.push(format!("{place}: a variable is not read as YAML: write its list as a,b"));
+                    }
                 }
                 let set = |value| match value {
-                    // Helm removes the quotes of '${KEY}', so YAML parses the JSON of the variable.
+                    // JSON that is pasted without quotes is a map in YAML.
                     map @ Value::Object(_) if path == GCS_KEY => self.values.set(key, &map.to_string().into()),
                     value => self.values.set(key, &value),
                 };

@@ -8,6 +8,8 @@ use serde::{Deserialize, Deserializer};
 use serde_json::{Number, Value};
 use serde_saphyr::Spanned;
 
+use crate::expand::Variables;
+
 /// Largest file that is read, in bytes.
 pub(crate) const MAX_FILE_BYTES: usize = 64 << 20;
 
@@ -23,7 +25,8 @@ pub(crate) enum Content {
     Map(Vec<(String, Node)>),
     List(Vec<Content>),
     Scalar(Value),
-    /// A number or a boolean, whose text can differ from the usual form of its value: `1.10`, `007`, `no`.
+    /// A number or a boolean, whose text can differ from the usual form of its value: `1.10`, `007`, `no`. Until
+    /// [`Content::complete`], a text is one too.
     Literal {
         value: Value,
         at: Range<usize>,
@@ -68,25 +71,63 @@ impl Content {
     fn located(spanned: Spanned<Content>) -> Self {
         let span = spanned.defined.span();
         match (spanned.value, span.byte_offset().zip(span.byte_len())) {
-            (Content::Scalar(value @ (Value::Number(_) | Value::Bool(_))), Some((offset, length))) => {
-                Content::Literal { value, at: offset as usize..(offset + length) as usize, text: String::new() }
-            }
+            (
+                Content::Scalar(value @ (Value::Number(_) | Value::Bool(_) | Value::String(_))),
+                Some((offset, length)),
+            ) => Content::Literal { value, at: offset as usize..(offset + length) as usize, text: String::new() },
             (content, _) => content,
         }
     }
 
-    fn read_literals(&mut self, source: &str) {
+    /// Reads the literals from the source, and puts the variables into keys and texts.
+    fn complete(&mut self, source: &str, variables: &Variables) -> Result<(), String> {
         match self {
-            Content::Map(entries) => entries.iter_mut().for_each(|(_, node)| node.content.read_literals(source)),
-            Content::List(items) => items.iter_mut().for_each(|item| item.read_literals(source)),
+            Content::Map(entries) => {
+                for at in 0..entries.len() {
+                    entries[at].1.content.complete(source, variables)?;
+                    let Some(key) = variables.fill(&entries[at].0) else { continue };
+                    if entries.iter().any(|(other, _)| *other == key) {
+                        return Err(format!("line {}: a key is repeated", entries[at].1.line));
+                    }
+                    entries[at].0 = key;
+                }
+            }
+            Content::List(items) => items.iter_mut().try_for_each(|item| item.complete(source, variables))?,
+            Content::Scalar(Value::String(text)) => *self = Content::of_text(text, false, variables),
             Content::Scalar(_) => {}
+            Content::Literal { value: Value::String(text), at, .. } => {
+                let is_plain = source.get(at.clone()) == Some(text.as_str());
+                *self = Content::of_text(text, is_plain, variables);
+            }
             Content::Literal { at, text, .. } => *text = source.get(at.clone()).unwrap_or_default().to_owned(),
         }
+        Ok(())
+    }
+
+    /// Without quotes, a text with variables can also be a number or a boolean, and is absent if it is empty.
+    fn of_text(parsed: &str, is_plain: bool, variables: &Variables) -> Content {
+        let Some(text) = variables.fill(parsed) else { return Content::Scalar(parsed.into()) };
+        if is_plain && text.is_empty() {
+            return Content::Scalar(Value::Null);
+        }
+        let is_word = text.chars().all(|c| c.is_ascii_alphanumeric() || "+-._".contains(c));
+        if is_plain
+            && is_word
+            && let Ok(Content::Scalar(value @ (Value::Number(_) | Value::Bool(_)))) = serde_saphyr::from_str(&text)
+        {
+            return Content::Literal { value, at: 0..0, text };
+        }
+        Content::Scalar(text.into())
     }
 }
 
-/// Reads one document; an empty one is a null.
+/// Reads one document; an empty one is a null. The text has no byte-order mark.
 pub(crate) fn parse(text: &str) -> Result<Content, String> {
+    parse_with(text, &Variables::default())
+}
+
+/// Like [`parse`], for a text with the placeholders of variables.
+pub(crate) fn parse_with(text: &str, variables: &Variables) -> Result<Content, String> {
     if text.len() > MAX_FILE_BYTES {
         return Err(format!("the file has more than {MAX_FILE_BYTES} bytes"));
     }
@@ -97,10 +138,8 @@ pub(crate) fn parse(text: &str) -> Result<Content, String> {
     if text.split(['\n', '\r']).all(blank) {
         return Ok(Content::Scalar(Value::Null));
     }
-    // The positions of the parser do not count a byte order mark.
-    let text = text.strip_prefix('\u{feff}').unwrap_or(text);
     let mut content: Content = serde_saphyr::from_str(text).map_err(|error| describe(&error))?;
-    content.read_literals(text);
+    content.complete(text, variables)?;
     Ok(content)
 }
 
@@ -211,7 +250,7 @@ mod tests {
 
     #[test]
     fn numbers_and_booleans_are_offered_as_typed_and_then_by_their_meaning() {
-        let text = "\u{feff}# größe\r\na: &v 1.10 # note\r\nb: [0012345, 7, no, 1e56]\r\nc: *v\r\n";
+        let text = "# größe\r\na: &v 1.10 # note\r\nb: [0012345, 7, no, 1e56]\r\nc: *v\r\n";
         let mut offered = Vec::new();
         let _ = parse(text).unwrap().offer(|value| {
             offered.push(value);

@@ -235,6 +235,74 @@ fn the_environment_is_put_in_only_when_asked_for() {
 }
 
 #[test]
+fn a_variable_is_a_value_and_not_yaml() {
+    let values = [
+        "!k9", "k9 #w", "k9\x07w", "a: b", "*a", "&a b", "[a", "{a}", "a,b", "'a", "\"a\\n\"", " a ", "a\nb: c",
+        "null", "007", "no",
+    ];
+    for value in values {
+        for (written, expected) in [
+            ("\n    region: ${V}", value.to_owned()),
+            ("\n    region: '${V}' # ${V}", value.to_owned()),
+            ("\n    region: \"${V}\"", value.to_owned()),
+            ("\n    region: |-\n      ${V}", value.to_owned()),
+            ("\n    region: a-${V}-${V:-b}", format!("a-{value}-{value}")),
+            (" { region: ${V}, bucket_name: b }", value.to_owned()),
+        ] {
+            let file = format!("storage:\n  s3:{written}\nmemberlist:\n  join_members: [a, ${{V}}]\n");
+            let config = run("-config.file=c -config.expand-env", &world(&[("c", &file)], &[("V", value)]));
+            assert_eq!(config.storage.s3.region, expected, "{written}");
+            assert_eq!(config.memberlist.join_members, ["a", value]);
+        }
+    }
+}
+
+#[test]
+fn a_variable_can_be_a_number_a_boolean_a_list_or_absent() {
+    let file = "multitenancy_enabled: ${ON}
+server: { http_listen_port: '${N}', grpc_listen_port: ${NONE} }
+storage: { prefix: ${NONE:-\"\"}, s3: { region: ${NONE:-!a #b} } }
+memberlist: { join_members: ${LIST} }
+limits:
+  ingestion_rate_mb: ${N}.5
+  ingestion_relabeling_rules:
+    - { target_label: shard, regex: ${N}, modulus: ${N}, action: hashmod }
+    - { target_label: a, regex: '(.*)', replacement: '${1}' }
+";
+    let written = "multitenancy_enabled: true
+server: { http_listen_port: 7 }
+storage: { s3: { region: '!a #b' } }
+memberlist: { join_members: [a, b] }
+limits:
+  ingestion_rate_mb: 7.5
+  ingestion_relabeling_rules:
+    - { target_label: shard, regex: '7', modulus: 7, action: hashmod }
+    - { target_label: a, regex: '(.*)', replacement: '${1}' }
+";
+    let with_list = |list: &str| world(&[("c", file), ("d", written)], &[("ON", "yes"), ("N", "7\n"), ("LIST", list)]);
+    let expanded = run("-config.file=c -config.expand-env", &with_list("a, b"));
+    let plain = run("-config.file=d", &with_list(""));
+    assert_eq!(dump::effective(&expanded.values), dump::effective(&plain.values));
+    assert!(refused("-config.file=c -config.expand-env", &with_list("[a, b]")).contains("write its list as a,b"));
+}
+
+#[test]
+fn a_file_is_read_as_editors_save_it_or_refused_with_the_cause() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("c.yaml");
+    let load_bytes = |bytes: &[u8]| {
+        std::fs::write(&path, bytes).unwrap();
+        load(&[format!("-config.file={}", path.display())], &LoadContext::of_process("test"))
+    };
+    let text = "\u{feff}# größe\r\nstorage:\r\n  prefix: 1.10\r\n";
+    for saved in [text.as_bytes().to_vec(), text.encode_utf16().flat_map(u16::to_le_bytes).collect()] {
+        let Ok(Loaded::Run(config)) = load_bytes(&saved) else { panic!("{saved:?}") };
+        assert_eq!(config.storage.prefix, "1.10");
+    }
+    assert!(load_bytes(b"# gr\xf6\xdfe\n").unwrap_err().message.contains("save it as UTF-8"));
+}
+
+#[test]
 fn the_file_of_the_compose_cluster_loads() {
     let file = include_str!("../../../../deploy/compose/cluster-config.yaml");
     let world = world(&[("c.yaml", file)], &[("S3_ACCESS_KEY", "key"), ("S3_SECRET_KEY", "secret")]);
@@ -415,7 +483,7 @@ fn no_error_quotes_a_variable_of_the_environment() {
         ("storage:\n  s3:\n    secret_access_key: ${S}\n   region: a\n", "not valid YAML: line 4"),
         ("storage:\n  s3:\n    insecure: true\n      ${S}\n", "storage.s3.insecure (c.yaml:3): invalid value"),
         ("storage: {s3: {secret_access_key:${S}}}", "(c.yaml:1): there is no such key"),
-        ("storage: {s3: {secret_access_key: ${S}}}", "(c.yaml:1): there is no such key"),
+        ("storage: {s3: {${S}: a}}", "(c.yaml:1): there is no such key"),
         ("storage: {s3: {secret_access_key: *${S}}}", "not valid YAML"),
         ("storage: {prefix: &a '${S}', backend: *a}", "filesystem | s3"),
         ("${S}: 1\n${S}: 2\n", "a key is repeated"),
