@@ -109,7 +109,12 @@ pub(crate) struct Diff {
 
 fn parse_requests_of_sides(text: &str) -> Result<[i64; 2], String> {
     let (left, right) = text.split_once(',').ok_or("write a number for each file, such as 1200,450")?;
-    Ok([parse_requests(left)?, parse_requests(right)?])
+    let counts = [parse_requests(left)?, parse_requests(right)?];
+    // `1,200` is more likely one number than a side with 200 times the requests. `500,600` is not.
+    if left.len() <= 3 && right.len() == 3 && counts[1] >= 10 * counts[0] {
+        return Err(format!("this may be one number: write two without separators of thousands, or '{left}, {right}'"));
+    }
+    Ok(counts)
 }
 
 /// The forms of a comparison.
@@ -257,10 +262,7 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
             return Err(Failure::new(Exit::Partial, why));
         }
     }
-    // Servers up to 0.3 tell it only in the report.
-    let is_truncated = client.completeness().lacks(&Missing::Stacks)
-        || report.is_ok_and(|report| report.warnings.contains(&Warning::Truncated));
-    if is_truncated && !args.fail_if.is_empty() {
+    if client.completeness().lacks(&Missing::Stacks) && !args.fail_if.is_empty() {
         return Err(Failure::new(Exit::Partial, "the conditions cannot be judged, because the stacks are truncated"));
     }
     Ok(Exit::Done)
@@ -372,6 +374,16 @@ pub(crate) mod tests {
     use clap::Parser;
 
     use super::*;
+
+    #[test]
+    fn one_number_with_a_separator_of_thousands_is_not_two() {
+        for text in ["1,200", "25,000", "12,500", "1,200,450"] {
+            assert!(parse_requests_of_sides(text).is_err(), "{text}");
+        }
+        for (text, counts) in [("1200,450", [1200, 450]), ("90,100", [90, 100]), ("1, 200", [1, 200])] {
+            assert_eq!(parse_requests_of_sides(text), Ok(counts));
+        }
+    }
     use flamestore_compare::{Comparer, Setting, Side};
     use flamestore_flamegraph::FunctionTable;
     use flamestore_model::QuantityKind;

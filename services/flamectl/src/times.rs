@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use clap::Args;
 use flamestore_clock::{Clock, SystemClock};
+use flamestore_model::time::MILLISECOND_NANOS;
 use flamestore_model::{MillisRange, time_text};
 use prost_types::Timestamp;
 
 use crate::failure::Failure;
 
-const NANOS_PER_MILLI: i64 = 1_000_000;
 const DEFAULT_FROM: &str = "now-1h";
 const DEFAULT_UNTIL: &str = "now";
 
@@ -42,7 +42,7 @@ pub(crate) fn parse_range(
     now_nanos: i64,
 ) -> Result<MillisRange, Failure> {
     let read =
-        |option, text| parse_time(text, now_nanos).map(|nanos| nanos / NANOS_PER_MILLI).map_err(|e| e.at(option));
+        |option, text| parse_time(text, now_nanos).map(|nanos| nanos / MILLISECOND_NANOS).map_err(|e| e.at(option));
     let range = MillisRange { from_ms: read(from_option, from)?, until_ms: read(until_option, until)? };
     if range.from_ms > range.until_ms {
         return Err(Failure::usage(format!("{from_option} {from} is after {until_option} {until}")));
@@ -66,7 +66,8 @@ pub(crate) fn parse_duration(text: &str) -> Result<Duration, String> {
     if let Ok(seconds) = text.parse() {
         return Ok(Duration::from_secs(seconds));
     }
-    time_text::parse_duration(text).ok_or_else(|| format!("{text:?} is not a duration: write 500ms, 30s, 1h30m or 7d"))
+    time_text::parse_duration_without_months(text)
+        .ok_or_else(|| format!("{text:?} is not a duration: write 500ms, 30s, 1h30m or 7d"))
 }
 
 /// Formats a time as RFC 3339 without fractions of a second.
@@ -115,7 +116,7 @@ mod tests {
         {
             assert_eq!(parse_duration(text), Ok(Duration::from_millis(millis)), "{text}");
         }
-        for text in ["", "soon", "-5s", "+5s", "5q", "ms"] {
+        for text in ["", "soon", "-5s", "+5s", "5q", "ms", "5M", "1,5s"] {
             assert!(parse_duration(text).is_err(), "{text}");
         }
     }

@@ -103,7 +103,7 @@ fn target(entry: Keys, item: Keys) -> Result<Target, String> {
         }
         _ => return Err("a target has one of process_name, url and requests_from".into()),
     };
-    let duration = |value: &Value| time_text::parse_duration(value.as_str()?);
+    let duration = |value: &Value| time_text::parse_duration_without_months(value.as_str()?);
     let interval = entry.get("interval", "a duration such as 15s", duration)?;
     let cpu_duration = entry.get("cpu_duration", "a duration such as 10s", duration)?;
     let cpu_budget = entry.get("cpu_budget", "a number", |value| as_text(value).parse().ok())?;
