@@ -11,7 +11,7 @@ use flamestore_formats::Format;
 use flamestore_formats::detect::is_gzip;
 use flamestore_formats::without_zstd;
 use flamestore_model::time::{HOUR_MS, MILLISECOND_NANOS};
-use flamestore_model::{FaultId, MillisRange, TimeRange};
+use flamestore_model::{FaultId, MillisRange, TimeRange, shell};
 use flamestore_pprof::Profile;
 
 use crate::cli::Connection;
@@ -168,6 +168,7 @@ pub(crate) fn run(connection: &Connection, args: &Push) -> Result<Exit, Failure>
 /// The server can only name its limit and the clock of the sender.
 fn with_way_in(mut failure: Failure, file: &str) -> Failure {
     if failure.message.contains(FaultId::ProfileTooOld.as_str()) {
+        let file = if file == "-" { "FILE".to_owned() } else { shell::path(file) };
         let ways = format!("`--from now` stores it at the present time, and `flamectl open {file}` needs no server");
         failure.message = format!("{}; {ways}", failure.message);
     }
@@ -280,4 +281,17 @@ fn open(name: &str) -> io::Result<Box<dyn Read>> {
 /// Returns the size of a file for the progress bar, or 0 if it is unknown.
 fn length_of(name: &str) -> u64 {
     Path::new(name).metadata().map_or(0, |m| m.len())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_advised_command_has_the_file_as_one_argument() {
+        for (file, argument) in [("a.pb", "a.pb"), ("profile (1).pb", "'profile (1).pb'"), ("-a.pb", "./-a.pb")] {
+            let message = with_way_in(Failure::usage(FaultId::ProfileTooOld.as_str()), file).message;
+            assert!(message.contains(&format!("`flamectl open {argument}`")), "{message}");
+        }
+    }
 }

@@ -1,7 +1,7 @@
 //! Takes a recording to a server, to a file or to the browser. What does not arrive is saved.
 
 use flamestore_flamegraph::quantity::is_short_run;
-use flamestore_model::MillisRange;
+use flamestore_model::{MillisRange, shell};
 use flamestore_record::{ProfileKind, Recorded, Sink, Status, Target};
 
 use super::kept::{self, KeptProfiles, OutputFile};
@@ -110,7 +110,7 @@ impl<'a> Destination<'a> {
     fn save(&self, profiles: &[Recorded], range: MillisRange) -> Result<(), Failure> {
         for profile in profiles {
             let path = kept::save(profile, &self.service, range.from_ms)?;
-            say(&format!("saved what was not delivered; to see it: flamectl open {}", path.display()));
+            say(&format!("saved what was not delivered; to see it: flamectl open {}", shell::path(&path)));
         }
         Ok(())
     }
