@@ -12,7 +12,7 @@ use crate::member::Member;
 #[async_trait]
 pub trait Gossip: Send + Sync {
     /// All known members, including this process, ordered by id. A member without heartbeats stays in the list until it
-    /// leaves or is forgotten.
+    /// leaves or is forgotten. Of the members that are [too old](crate::MIN_PROTOCOL), it has only the ingesters, as silent ones.
     fn members(&self) -> Vec<Member>;
 
     /// Announces this process or a change of its record, and then sends heartbeats continuously. Ignores

@@ -21,7 +21,7 @@ pub use address::host_name;
 pub use cluster::Cluster;
 pub use flamestore_config::Role;
 pub use gossip::{Gossip, StaticGossip};
-pub use member::{Member, MemberState, PROTOCOL};
+pub use member::{MIN_PROTOCOL, Member, MemberState, PROTOCOL};
 pub use placement::{Placed, Placement};
 pub use ring::{Ring, TOKENS, key};
 pub use simulated::{Partition, SimulatedGossip, SimulatedNetwork};

@@ -36,15 +36,12 @@ impl fmt::Display for MemberState {
     }
 }
 
-/// The calls that members of this version serve. 0: those of version 0.1. 1: also probes, lookups and repeated uploads.
-/// 2: also points with durations. 3: also whole requests, and reads with several queries, sums and samples.
-/// 4: it also reads version 3 of the index. 5: its quantities conserve work, it adds up the types of a word, it reads
-/// version 4 of summaries, it shares the targets of scrapes, it stands in for other ingesters, and it drops a late push that
-/// another ingester has stored. 6: it sums a share of the instances of a query, it reports the bytes that it has admitted
-/// to other distributors, it sends its heartbeats to every member, and its findings know workloads and locks.
-/// 7: it reads version 2 of blocks, and keeps the losses in an index. 8: it keeps the mark of a detailed day in an index,
-/// shows in the bucket that it is alive, and lists the deploys of several subjects in one request.
-pub const PROTOCOL: u32 = 8;
+/// The version of the calls and formats that the members of a cluster share. Each minor release has a higher one.
+pub const PROTOCOL: u32 = 9;
+/// The protocol of the previous release. Members with a lower one are refused.
+pub const MIN_PROTOCOL: u32 = 8;
+/// The release that has [`MIN_PROTOCOL`].
+pub(crate) const OLDEST_VERSION: &str = "0.7";
 
 /// Whether a process is probably cut off. Other roles come and go in numbers, so they count only if at least half of the
 /// ingesters are lost too.
@@ -82,7 +79,7 @@ pub struct Member {
     pub version: String,
     #[serde(default)]
     pub protocol: u32,
-    /// The number of requests that its querier runs at a time. `None` without a querier, and before protocol 3.
+    /// The number of requests that its querier runs at a time. `None` without a querier.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub query_slots: Option<usize>,
     /// The id of its bucket. Empty if it is unknown, or if the member uses none.
@@ -94,7 +91,7 @@ pub struct Member {
     /// It is cut off, cannot call other members, or has a wrong clock.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_withdrawn: bool,
-    /// The last LSN of an idle ingester whose `async` copy has its whole log. It changes often, so it counts as a part of the
+    /// The last LSN of an idle ingester whose `async` WAL archive has its whole log. It changes often, so it counts as a part of the
     /// heartbeat.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub copied_lsn: Option<u64>,
@@ -108,6 +105,10 @@ impl Member {
     /// Returns the id of its bucket, unless it has none or is still starting.
     pub fn running_bucket(&self) -> Option<&str> {
         (self.state != MemberState::Joining && !self.bucket.is_empty()).then_some(&self.bucket)
+    }
+
+    pub(crate) fn is_too_old(&self) -> bool {
+        self.protocol < MIN_PROTOCOL
     }
 
     /// Whether two records of a member are equal except for the heartbeat.

@@ -8,6 +8,7 @@ mod delegate;
 mod envelope;
 mod heartbeats;
 mod join;
+mod old_members;
 mod protocol;
 mod transport;
 
@@ -108,6 +109,10 @@ impl SwimGossip {
                 let shared = shared.clone();
                 async move { Periodic::pausing(RESTART_DELAY).run(|| joining.run(&shared)).await }
             }),
+            tokio::spawn({
+                let shared = shared.clone();
+                async move { shared.report_old_members().await }
+            }),
             tokio::spawn(supervise(shared.clone())),
         ];
         tracing::info!(address = %shared.protocol.address(), %node, "gossip started");
@@ -129,9 +134,13 @@ impl SwimGossip {
         self.shared.protocol.nodes().await.num_members().await
     }
 
-    /// Returns if gossip has ended and cannot start again. The process must then stop.
+    /// Returns if gossip has ended and cannot start again, or if the cluster is too old for this version. The process must
+    /// then stop.
     pub async fn failed(&self) -> Fault {
-        self.shared.failure.wait().await.again()
+        tokio::select! {
+            failure = self.shared.failure.wait() => failure.again(),
+            refusal = self.shared.refusal() => refusal,
+        }
     }
 }
 

@@ -33,7 +33,7 @@ pub(crate) struct Entry {
     /// records of the member would add it again.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) gone_ms: Option<i64>,
-    /// Time since the heartbeat or the removal. Members of version 0.2.0 drop this field and the next one.
+    /// Time since the heartbeat or the removal. `None` for a member that was never heard.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     age_ms: Option<u64>,
     /// The member's clock at the heartbeat, if `heartbeat_ms` is later because the clock was set back.
@@ -149,8 +149,6 @@ impl Table {
             Some(before) => before.is_gone() == entry.is_gone() && before.member.equals_except_heartbeat(&entry.member),
             None => entry.is_gone(),
         };
-        // A record without an age is new if it follows another heartbeat. Otherwise only its time tells.
-        let is_news = before.is_some_and(|before| before.member.heartbeat_ms > 0);
         if !same && let Some(bucket) = entry.member.running_bucket().filter(|_| !entry.is_gone()) {
             // A process that starts at a former address of another cluster may have heard of that one first.
             let own = self.own.lock();
@@ -159,7 +157,7 @@ impl Table {
         }
         let now_ms = self.clock.now_millis();
         let by_time = now_ms.saturating_sub(entry.gone_ms.unwrap_or(entry.member.heartbeat_ms));
-        let age_ms = *entry.age_ms.get_or_insert(if is_news { 0 } else { by_time.try_into().unwrap_or(0) });
+        let age_ms = *entry.age_ms.get_or_insert(by_time.try_into().unwrap_or(0));
         let their_now_ms = entry.clock_ms.unwrap_or(entry.member.heartbeat_ms).saturating_add_unsigned(age_ms);
         let (since_nanos, clock_skew_ms) = (self.clock.monotonic_nanos(), their_now_ms.saturating_sub(now_ms));
         entries.insert(entry.member.id.clone(), Known { entry, since_nanos, clock_skew_ms });
@@ -243,12 +241,34 @@ impl Table {
 
     pub(crate) fn members(&self) -> Vec<Member> {
         let now_ms = self.clock.now_millis();
-        let member = |known: &Known| {
-            let (member, silence) = (known.entry.member.clone(), self.age(known));
-            let heartbeat_ms = member.heartbeat_ms.min(now_ms.saturating_sub_unsigned(millis(silence)));
-            Member { heartbeat_ms, silence, clock_skew_ms: known.clock_skew_ms, ..member }
-        };
-        self.entries.lock().values().filter(|known| !known.entry.is_gone()).map(member).collect()
+        let entries = self.entries.lock();
+        entries.values().filter(|known| !known.entry.is_gone()).filter_map(|known| self.shown(known, now_ms)).collect()
+    }
+
+    /// A member that is too old must get no call. An ingester may have profiles outside of blocks, so it stays as one that was
+    /// never heard and has no address. It is then listed as unhealthy, read from its WAL archive, and can be forgotten.
+    fn shown(&self, known: &Known, now_ms: i64) -> Option<Member> {
+        let member = &known.entry.member;
+        if member.is_too_old() {
+            return member.has(Role::Ingester).then(|| Member {
+                id: member.id.clone(),
+                roles: vec![Role::Ingester],
+                zone: member.zone.clone(),
+                version: member.version.clone(),
+                silence: Duration::from_millis(now_ms.unsigned_abs()),
+                ..Member::default()
+            });
+        }
+        let silence = self.age(known);
+        let heartbeat_ms = member.heartbeat_ms.min(now_ms.saturating_sub_unsigned(millis(silence)));
+        Some(Member { heartbeat_ms, silence, clock_skew_ms: known.clock_skew_ms, ..member.clone() })
+    }
+
+    /// The records of the members that are too old, and have sent a heartbeat within `max_silence`.
+    pub(crate) fn too_old(&self, max_silence: Duration) -> Vec<Entry> {
+        let entries = self.entries.lock();
+        let heard = entries.values().filter(|known| !known.entry.is_gone() && self.age(known) < max_silence);
+        heard.map(|known| &known.entry).filter(|entry| entry.member.is_too_old()).cloned().collect()
     }
 
     pub(crate) fn foreign_bucket(&self) -> Option<String> {
@@ -385,13 +405,23 @@ mod tests {
     }
 
     #[test]
-    fn a_record_of_an_old_version_is_dated_by_its_time_until_the_next_one() {
-        let ((sender, its_clock), (receiver, _)) = (table(), table());
-        its_clock.jump_back(5 * MINUTE);
-        for expected in [(300, 0), (0, -299)] {
-            receiver.merge(Entry { age_ms: None, clock_ms: None, ..beat(&sender, ingester("a")) });
-            assert_eq!(seen(&receiver), expected);
+    fn a_member_that_is_too_old_is_hidden_or_silent_until_its_upgrade() {
+        let (sender, _) = table();
+        let (receiver, clock) = table();
+        let protocol = crate::MIN_PROTOCOL - 1;
+        for member in [ingester("i"), querier("q")] {
+            receiver.merge(beat(&sender, Member { protocol, ..member }));
         }
+        let [silent] = &receiver.members()[..] else { panic!("{receiver:?}") };
+        assert_eq!((&*silent.id, &*silent.grpc_address, silent.heartbeat_ms), ("i", "", 0));
+        assert!(silent.silence > 60 * MINUTE && silent.state == crate::MemberState::Joining);
+        assert_eq!(receiver.too_old(MINUTE).len(), 2);
+
+        receiver.merge(beat(&sender, Member { protocol: crate::MIN_PROTOCOL, ..querier("q") }));
+        assert_eq!(ids(&receiver), ["i", "q"]);
+        assert_eq!(receiver.too_old(MINUTE).len(), 1);
+        clock.advance(MINUTE);
+        assert_eq!(receiver.too_old(MINUTE), [], "a dead member must not prevent an upgrade");
     }
 
     fn in_bucket(id: &str, bucket: &str) -> Member {

@@ -2,7 +2,7 @@
 
 use flamestore_config::Role;
 
-use crate::member::{Member, MemberState};
+use crate::member::{Member, MemberState, PROTOCOL};
 
 pub(crate) fn ingester(id: &str) -> Member {
     Member {
@@ -14,7 +14,8 @@ pub(crate) fn ingester(id: &str) -> Member {
         state: MemberState::Active,
         started_ms: 1,
         heartbeat_ms: 0,
-        version: "0.1.0".into(),
+        version: "test".into(),
+        protocol: PROTOCOL,
         ..Member::default()
     }
 }

@@ -12,9 +12,6 @@ use tokio::sync::watch;
 
 use crate::table::{Entry, Merged, Table};
 
-/// The first protocol whose members send their heartbeats to every node.
-const DIRECT_HEARTBEATS_SINCE: u32 = 6;
-
 /// Maximum size of a member table from another node.
 const MAX_STATE_BYTES: usize = 16 << 20;
 
@@ -101,7 +98,7 @@ impl TableDelegate {
     fn merge(&self, entry: Entry) {
         let is_needed = match self.table.merge(entry.clone()) {
             Merged::Old => false,
-            Merged::Heartbeat => entry.is_gone() || entry.member.protocol < DIRECT_HEARTBEATS_SINCE,
+            Merged::Heartbeat => entry.is_gone(),
             Merged::Change => true,
         };
         if is_needed {
@@ -116,6 +113,7 @@ impl NodeDelegate for TableDelegate {
         fail::fail_point!("gossip-message");
         match serde_json::from_slice::<Entry>(&message) {
             Ok(entry) => self.merge(entry),
+            // The error quotes a string. A later version sends one to say why it refuses this process.
             Err(error) => tracing::warn!(%error, "cannot decode a gossip message"),
         }
     }
@@ -198,18 +196,14 @@ mod tests {
     }
 
     #[test]
-    fn changes_are_forwarded_but_heartbeats_only_for_earlier_versions() {
-        for (protocol, heartbeats) in [(DIRECT_HEARTBEATS_SINCE - 1, 1), (DIRECT_HEARTBEATS_SINCE, 0)] {
-            let sender = new_table();
-            let receiver = TableDelegate::new(new_table(), Arc::new(Messages::new(1)));
-            let beat = |zone: &str| {
-                sender.record_heartbeat(Member { protocol, zone: zone.into(), ..ingester("a") }, String::new())
-            };
-            let forwarded = [beat("x"), beat("x"), beat("y"), sender.forget("a").unwrap()].map(|entry| {
-                receiver.merge(entry);
-                receiver.messages.take(1000, 1, of_size).len()
-            });
-            assert_eq!(forwarded, [1, heartbeats, 1, 1]);
-        }
+    fn changes_are_forwarded_but_not_heartbeats() {
+        let sender = new_table();
+        let receiver = TableDelegate::new(new_table(), Arc::new(Messages::new(1)));
+        let beat = |zone: &str| sender.record_heartbeat(Member { zone: zone.into(), ..ingester("a") }, String::new());
+        let forwarded = [beat("x"), beat("x"), beat("y"), sender.forget("a").unwrap()].map(|entry| {
+            receiver.merge(entry);
+            receiver.messages.take(1000, 1, of_size).len()
+        });
+        assert_eq!(forwarded, [1, 0, 1, 1]);
     }
 }
