@@ -134,20 +134,19 @@ test('an empty server with default limits loads demo data after an error, shows 
   await page.getByRole('button', { name: 'Menu' }).click();
   await page.getByRole('link', { name: 'Send profiles' }).click();
   await shell((await page.locator('pre').innerText()).trim(), {});
-  const ofOldDemo = 'demo-mypy.cpu{pod=demo-mypy-4blszls6g-b2c4d}';
   const ofUser = ['demo-catalog.cpu', 'demo-llvm.cpu{pod=demo-llvm-7d9f8c6b5-b2c4d}'];
-  for (const name of [ofOldDemo, ...ofUser]) {
+  for (const name of ofUser) {
     await push(server.url, { name, format: 'folded', from: 'now-2m', until: 'now-1m' }, 'main 1', {
       'X-Scope-OrgID': 'shop',
     });
   }
   await page.goBack();
-  await expect(page.locator('.service')).toHaveCount(9);
+  await expect(page.locator('.service')).toHaveCount(8);
   await page.getByRole('button', { name: 'Menu' }).click();
   await page.getByRole('link', { name: 'Demo', exact: true }).click();
   await expect(page.getByText('The last hour has profiles of the demo.')).toBeVisible();
   await page.getByRole('button', { name: 'Show them' }).click();
-  await expect(page.locator('.service')).toHaveCount(9);
+  await expect(page.locator('.service')).toHaveCount(8);
   await page.getByRole('button', { name: 'Remove the demo…' }).click();
   await page.getByRole('button', { name: 'Remove the demo', exact: true }).click();
   // Two of them have the same cost, so their order is open.

@@ -195,7 +195,7 @@ test('own code has its colour, and takes the cost of what it calls', async ({ pa
   ]);
   await expect.poll(() => pixel(1)).toBe('violet');
 
-  // A cluster with members of version 0.5 sends no origins with the graph.
+  // The server sends no origins with the graph if their symbols do not fit into its memory.
   await page.route('**/SelectMergeStacktraces', (route) =>
     route.continue({ postData: { ...route.request().postDataJSON(), origins: false } }),
   );

@@ -187,14 +187,6 @@ test('the Costs page groups by a label from its list', async ({ page }) => {
   await expect(page.getByRole('option', { name: 'zone' })).toHaveAttribute('aria-selected', 'true');
 });
 
-test('the table is also shown if the server ignores maxFunctions, as version 0.4 does', async ({ page }) => {
-  await page.route('**/SelectMergeStacktraces', (route) =>
-    route.continue({ postData: { ...route.request().postDataJSON(), maxFunctions: undefined, origins: undefined } }),
-  );
-  await page.goto(`${PAGES['service page, full day']}&view=table`);
-  await expect(page.locator('tbody tr', { hasText: FUNCTION })).toContainText('100 ');
-});
-
 test('a range of the maximum length has the kinds of its code', async ({ browser }) => {
   const server = await start(['-querier.max-query-length=30d'], WIDE_LIMITS);
   await fill(server.url);

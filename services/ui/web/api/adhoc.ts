@@ -24,9 +24,8 @@ export interface AdhocProfile {
   types: string[];
   unit: Unit;
   graph: FlameGraph;
-  /** The functions of the whole file, also those that the graph has in `other`. Version 0.4 sends none. */
+  /** The functions of the whole file, also those that the graph has in `other`. */
   functions: FunctionValue[] | undefined;
-  /** Version 0.5 sends none. */
   origins: FunctionOrigin[];
 }
 
@@ -109,10 +108,10 @@ export class Adhoc {
     return profile(await this.ask('Get', { id, ...optionsOf(type, maxNodes) }, signal));
   }
 
-  /** The lines of a function. Version 0.5 sends none. */
-  async lines(id: string, type: string, name: string, signal?: AbortSignal): Promise<Lines | null> {
+  /** The lines of a function. */
+  async lines(id: string, type: string, name: string, signal?: AbortSignal): Promise<Lines> {
     const { lines } = fields(await this.ask('Get', { id, profileType: type, maxNodes: 1, linesOf: name }, signal));
-    return lines ? readLines(JSON.parse(string(lines))) : null;
+    return readLines(JSON.parse(string(lines)));
   }
 
   async diff(

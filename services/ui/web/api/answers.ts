@@ -182,7 +182,7 @@ export interface Commits {
 export interface ComparisonReport {
   /** How to fix the iterations, if the stacks are those of a benchmark tool that runs for a fixed time by default. */
   benchmarkAdvice?: string;
-  /** The amounts that add up. They are absent if a side is empty, and from servers up to version 0.3. */
+  /** The amounts that add up. They are absent if a side is empty. */
   breakdown?: Breakdown;
   /** The relative change of the cost. It is `null` if a side is empty. */
   change: number | null;
@@ -233,11 +233,11 @@ export interface ComparisonReport {
 
 /**
  * One [function](frames.md) with all its lines. `before`, `after` and `difference` are its measured costs with
- * callees; a cause has only the stacks that it explains. Servers up to version 0.3 do not send these three.
+ * callees; a cause has only the stacks that it explains.
  */
 export interface ComparisonRow {
-  after?: number;
-  before?: number;
+  after: number;
+  before: number;
   /** The function of a library that the own function of a cause calls. */
   call?: string;
   /** The five callees with the largest changes. */
@@ -252,7 +252,7 @@ export interface ComparisonRow {
    * `--fail-if` uses it.
    */
   change: number;
-  difference?: number;
+  difference: number;
   /** The span name to which the growth of the first row is confined, or whose requests explain a row of `traffic`. */
   endpoint?: string;
   /**
@@ -854,8 +854,7 @@ export interface RowCost {
  * `moved`: The function was renamed or inlined, or another caller does its work.
  * `follows`: The function changed because of a cause.
  * `noise`: The function changed within noise, or not at all.
- * `traffic`: The function changed with the requests of `endpoint`, at about the same cost of each. flamectl up to version 0.6 gets
- * `follows` instead.
+ * `traffic`: The function changed with the requests of `endpoint`, at about the same cost of each.
  */
 export type RowKind = 'slower' | 'faster' | 'moved' | 'follows' | 'noise' | 'traffic';
 
@@ -956,8 +955,7 @@ export interface SpanName {
   /** Most spans have a single sample. Spans without one are unknown, so the mean is too high. */
   isUsualBelowSample?: boolean;
   name: string;
-  /** Servers up to version 0.3 send none, and add up all services. */
-  service?: string;
+  service: string;
   /** The number of spans that have samples. */
   spans: number;
   /** The sum of their values. */

@@ -49,11 +49,9 @@ const scaled = ({ before, after }: Amounts, factors: Amounts): Amounts => ({
 function readRow(row: answers.ComparisonRow, factors: Amounts): FunctionChange {
   const costs = ({ left, right }: answers.Amounts) => scaled({ before: left.cost, after: right.cost }, factors);
   const call = (one: answers.Call) => ({ name: one.name, change: one.change, ...costs(one) });
-  // Version 0.3 has only the totals.
-  const { before = row.total.left.cost, after = row.total.right.cost } = row;
   return {
     ...row,
-    ...scaled({ before, after }, factors),
+    ...scaled(row, factors),
     // A function that only moved keeps its name, or its row would repeat that of the cause.
     ...(row.kind === 'moved' && { caller: undefined, call: undefined, endpoint: undefined, instanceNames: undefined }),
     total: costs(row.total),

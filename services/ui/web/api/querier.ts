@@ -5,7 +5,7 @@ import type { FunctionOrigin } from '../flame/kinds';
 import { type ProfileType, profileType, sumOf } from '../query/profile-type';
 import { MINUTE, type Period, type Range } from '../query/time';
 import type { ComparisonReport, LineReport, MissingNames } from './answers';
-import { ApiError, type Client } from './client';
+import type { Client } from './client';
 import { type Comparison, readComparison } from './comparison';
 import { fields, type Labels, labels, list, number, string } from './decode';
 import { type Lines, readLines } from './lines';
@@ -243,16 +243,6 @@ export function readOrigin(value: unknown): FunctionOrigin {
   };
 }
 
-/** Repeats a call without an option, which a member of version 0.6 can refuse, or whose answer it cannot read. */
-async function withNewOption<T>(isWanted: boolean, call: (asks: boolean) => Promise<T>): Promise<T> {
-  try {
-    return await call(isWanted);
-  } catch (error) {
-    if (isWanted && error instanceof ApiError && [400, 500].includes(error.status)) return call(false);
-    throw error;
-  }
-}
-
 export class Querier {
   constructor(private readonly client: Client) {}
 
@@ -264,7 +254,6 @@ export class Querier {
     const message = selection.values ? { ...select(selection), weighted: true } : selectMerge(selection);
     const body = await this.ask('SelectMergeStacktraces', { ...message, ...options }, signal);
     const answer = fields(body);
-    if (selection.values && !answer.quantity) throw new Error('The server is too old to compute means. Upgrade it.');
     const quantity = fields(answer.quantity);
     const summary = readSummary(quantity.summary);
     const mean = number(quantity.scale);
@@ -290,17 +279,14 @@ export class Querier {
     );
   }
 
-  /** Both are made of one merge. `origins` and `groups` are empty unless they are asked for, and during an upgrade from 0.5. */
+  /** Both are made of one merge. `origins` and `groups` are empty unless they are asked for. */
   async graphAndTable(selection: Selection, options: GraphOptions, signal?: AbortSignal) {
-    const { maxFunctions } = options;
     const merged = await this.merge(selection, { ...options, ...WITH_FILES }, signal);
-    // During an upgrade, a query-frontend or a querier of version 0.4 sends only the graph.
-    const table = merged.answer.functions ? tableOf(merged) : await this.functions(selection, maxFunctions, signal);
     const groups = list(fields(merged.answer.quantity).groups, readSeries);
-    return { graph: graphOf(merged), table, origins: list(merged.answer.origins, readOrigin), groups };
+    return { graph: graphOf(merged), table: tableOf(merged), origins: list(merged.answer.origins, readOrigin), groups };
   }
 
-  /** `origins` is empty unless it is asked for, and during an upgrade from 0.6. */
+  /** `origins` is empty unless it is asked for. */
   async sandwich(
     selection: Selection,
     name: string,
@@ -308,9 +294,7 @@ export class Querier {
     signal?: AbortSignal,
   ): Promise<Sandwich & { meaning: Values; summary: SeriesSummary; origins: FunctionOrigin[] }> {
     const options = { format: 'PROFILE_FORMAT_SANDWICH', sandwichFunction: name, maxNodes, ...WITH_FILES };
-    const { answer, meaning, summary, scale } = await withNewOption(origins, (asks) =>
-      this.merge(selection, { ...options, ...(asks && { origins }) }, signal),
-    );
+    const { answer, meaning, summary, scale } = await this.merge(selection, { ...options, origins }, signal);
     return {
       ...readSandwich(name, answer.sandwich, scale),
       meaning,
@@ -326,21 +310,12 @@ export class Querier {
   }
 
   async lines(selection: Selection, name: string, signal?: AbortSignal, onlyLargest = false): Promise<Lines> {
-    const body = { selection: select(selection), function: name };
-    const call = (asks: boolean) =>
-      this.client.call<LineReport>('api/v1/lines', { ...body, ...(asks && { onlyLargest }) }, signal);
-    return readLines(await withNewOption(onlyLargest, call));
+    const body = { selection: select(selection), function: name, onlyLargest };
+    return readLines(await this.client.call<LineReport>('api/v1/lines', body, signal));
   }
 
   missingNames(selection: Selection, signal?: AbortSignal): Promise<MissingNames> {
     return this.client.call('api/v1/debuginfo/missing', { selection: select(selection) }, signal);
-  }
-
-  private async diff(left: Selection, right: Selection, maxNodes: number, signal?: AbortSignal): Promise<FlameGraph> {
-    const side = (selection: Selection) => ({ ...selectMerge(selection), maxNodes, ...WITH_FILES });
-    const message = { left: side(left), right: side(right) };
-    const body = await this.ask('Diff', message, signal);
-    return fromLevels(levels(fields(body).flamegraph), 'difference');
   }
 
   /** `search` and `functions` narrow the rows before `limit` does. */
@@ -351,9 +326,9 @@ export class Querier {
   /** Both are made of the same merges. `origins` are missing if the server cannot tell them all. */
   async compareWithGraph(left: Selection, right: Selection, limit: number, maxNodes: number, signal?: AbortSignal) {
     const { graph, ...report } = await this.comparisonReport(left, right, { limit }, { maxNodes }, signal);
-    // During an upgrade, a server of version 0.6 sends no graph.
-    const sums = graph ? fromLevels(graph, 'difference') : await this.diff(left, right, maxNodes, signal);
-    const origins = graph?.origins?.map((origin): FunctionOrigin => ({ ...origin, kind: origin.kind ?? 'unknown' }));
+    if (!graph) throw new Error('The comparison has no graph.');
+    const sums = fromLevels(graph, 'difference');
+    const origins = graph.origins?.map((origin): FunctionOrigin => ({ ...origin, kind: origin.kind ?? 'unknown' }));
     return { comparison: readComparison(report), sums, origins };
   }
 
@@ -364,13 +339,8 @@ export class Querier {
     graph: { maxNodes: number } | undefined,
     signal?: AbortSignal,
   ): Promise<ComparisonReport> {
-    const plain = { left: select(left), right: select(right), ...options };
-    const ask = (body: object) => this.client.call<ComparisonReport>('api/v1/compare', body, signal);
-    // During an upgrade, a query-frontend of version 0.6 refuses these fields.
-    return ask({ ...plain, left: { ...plain.left, ...WITH_FILES }, graph }).catch((error: Error) => {
-      if (/withFiles|`graph`/.test(error.message)) return ask(plain);
-      throw error;
-    });
+    const body = { left: { ...select(left), ...WITH_FILES }, right: select(right), ...options, graph };
+    return this.client.call<ComparisonReport>('api/v1/compare', body, signal);
   }
 
   async quantities(selection: Selection, options: QuantityOptions, signal?: AbortSignal): Promise<Quantities> {

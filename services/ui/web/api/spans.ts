@@ -8,7 +8,7 @@ export const serviceOf = ({ labels }: SpanRow) => labels.service_name ?? '';
 export const nameOf = ({ labels }: SpanRow) => labels.span_name ?? '';
 
 export const namesakesOf = (row: SpanRow, names: readonly SpanName[]) =>
-  names.find(({ service = '', name }) => service === serviceOf(row) && name === nameOf(row));
+  names.find(({ service, name }) => service === serviceOf(row) && name === nameOf(row));
 
 export function loadSpans(
   client: Client,

@@ -1,23 +1,21 @@
-import { demosAmong, selectorOf } from '../demo/fleet';
+import { DEMO_SELECTOR, includesDemo } from '../demo/fleet';
 import { dropAnalysis } from '../state/analysis';
 import { client, may } from '../state/session';
 import { refresh } from '../state/time';
 import { Confirm } from './confirm';
 
-async function remove(selectors: readonly string[]) {
-  for (const query of selectors) {
-    await client.fetch(`api/v1/delete?${new URLSearchParams({ query, from: '0', until: 'now' })}`, { method: 'POST' });
-  }
+async function remove() {
+  const params = new URLSearchParams({ query: DEMO_SELECTOR, from: '0', until: 'now' });
+  await client.fetch(`api/v1/delete?${params}`, { method: 'POST' });
   dropAnalysis();
   refresh();
 }
 
 /** Deletes the profiles of the demo, if `services` has any of it. */
 export function RemoveDemo({ services }: { services: readonly string[] }) {
-  const demos = demosAmong(services);
-  if (!may('manager') || demos.length === 0) return null;
+  if (!may('manager') || !includesDemo(services)) return null;
   return (
-    <Confirm action="Remove the demo" label="Remove the demo…" run={() => remove(demos.map(selectorOf))}>
+    <Confirm action="Remove the demo" label="Remove the demo…" run={remove}>
       This deletes the profiles that the demo has stored. Your own profiles stay.
     </Confirm>
   );

@@ -8,7 +8,7 @@ import { formatSelector } from '../query/selector';
 import { roughly } from '../query/time';
 import { formatChange, haveOneUnit, rateUnit, tableUnit } from '../query/units';
 import { countOf } from '../state/chart';
-import { href, location } from '../state/location';
+import { href } from '../state/location';
 import { dayBefore, type Overview, type ServiceRow as Row } from '../state/overview';
 import { allMatchers, carriedParams, writeQuery } from '../state/selection';
 import { now } from '../state/time';
@@ -22,11 +22,6 @@ import { Sparkline } from './sparkline';
 /** The number of instances is mentioned if it changed by more than this part. */
 const NOTABLE_INSTANCES = 0.1;
 const ROWS_AT_ONCE = 100;
-/** The values of `by`, which older addresses have. */
-const OLD_ORDERS = new Map<string | null, string>([
-  ['cost', '-cost'],
-  ['name', 'name'],
-]);
 
 function address(page: 'explore' | 'diff', service: string, type: string, { matchers }: Overview, others = {}) {
   return href(page, { ...carriedParams(), query: writeQuery({ type, service, matchers }), ...others });
@@ -223,7 +218,7 @@ export function ServiceTable({ overview, rows, versions }: Props) {
       rowClass={() => 'service'}
       noun="services"
       param="sort"
-      defaultSort={OLD_ORDERS.get(location.value.params.get('by')) ?? 'rank'}
+      defaultSort="rank"
       search=""
       most={ROWS_AT_ONCE}
     />

@@ -23,12 +23,10 @@ export function FileFunctionDetails({ adhoc, id, file: { graph, type, unit }, na
   const sandwich = useMemo(() => sandwichOf(graph, name), [graph, name]);
   return (
     <div class="sandwich">
-      {lines.data !== null && (
-        <section class="line-costs" aria-label="Lines">
-          <h3>Lines</h3>
-          <Answer of={lines}>{(data) => data && <Builds name={name} lines={data} unit={unit} />}</Answer>
-        </section>
-      )}
+      <section class="line-costs" aria-label="Lines">
+        <h3>Lines</h3>
+        <Answer of={lines}>{(data) => <Builds name={name} lines={data} unit={unit} />}</Answer>
+      </section>
       <Calls sandwich={sandwich} unit={unit} name={name} kinds={kinds} />
     </div>
   );

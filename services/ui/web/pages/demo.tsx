@@ -1,7 +1,7 @@
 import { LoadDemo } from '../components/load-demo';
 import { Answer } from '../components/notices';
 import { RemoveDemo } from '../components/remove-demo';
-import { demosAmong } from '../demo/fleet';
+import { includesDemo } from '../demo/fleet';
 import { grid, HOUR } from '../query/time';
 import { findDemo, openDemo } from '../state/demo';
 import { useLoad } from '../state/load';
@@ -20,7 +20,7 @@ export function DemoPage() {
       <Answer of={services}>
         {(found) =>
           // A second demo would overlap the first, and double its costs.
-          demosAmong([...found.keys()]).length > 0 ? (
+          includesDemo([...found.keys()]) ? (
             <div class="row wrapping">
               <p>The last hour has profiles of the demo.</p>
               <button

@@ -1,18 +1,11 @@
 /** Loads the source text of a file. */
 
 import type { SourceFile } from '../api/answers';
-import { ApiError } from '../api/client';
 import type { BuildCost } from '../api/lines';
 import { type FoundSource, loadSource, sourceAddress } from '../api/source';
 import { sourceOfDemo } from '../demo/source';
 import { type Loaded, useLoad } from './load';
 import { client, tenant } from './session';
-
-/** During an upgrade, a query-frontend may lack the route. */
-function withoutRoute(error: unknown): FoundSource {
-  if (error instanceof ApiError && error.status === 404) return {};
-  throw error;
-}
 
 /** The text of one build is dropped as soon as another one is shown, so that it never stands beside foreign costs. */
 export function useSource(name: string, build: BuildCost, file: SourceFile): Loaded<FoundSource> {
@@ -22,7 +15,7 @@ export function useSource(name: string, build: BuildCost, file: SourceFile): Loa
   return useLoad(
     isWanted ? address : undefined,
     async (signal) => {
-      const answer = await loadSource(client, address, signal).catch(withoutRoute);
+      const answer = await loadSource(client, address, signal);
       const source = answer.source ?? (await sourceOfDemo(build.service ?? '', file.file ?? ''));
       return source ? { source } : answer;
     },
