@@ -516,7 +516,7 @@ paths:
         - { $ref: "#/components/parameters/until" }
         - { $ref: "#/components/parameters/maxNodes" }
         - { $ref: "#/components/parameters/format" }
-        - { name: name, in: query, schema: { type: string }, description: "The name of query in older servers." }
+        - { name: name, in: query, schema: { type: string }, description: "The name of query in Pyroscope before 1.0." }
         - { name: groupBy, in: query, schema: { type: string }, example: service_name, description: "A label; adds a timeline for each of its values." }
         - { name: aggregation, in: query, schema: { enum: [sum, avg], default: sum }, description: "Aggregation within a step." }
       responses:
@@ -839,7 +839,7 @@ paths:
       tags: [ui]
       summary: Log out
       responses:
-        "204": { description: "The cookie is deleted." }
+        "204": { description: "The session of the cookie, or of a token of `flamectl login`, has ended, and the cookie is deleted." }
         default: { $ref: "#/components/responses/Error" }
   /api/v1/login:
     get:
@@ -937,7 +937,7 @@ paths:
       operationId: recordedTargets
       tags: [process]
       summary: Get the state of the targets of discovery and of `pyroscope.scrape_profiles`
-      description: Any process lists the targets of all distributors, for the tenants of the credential. Only `admin` gets `ignored`, and the reasons in `problems`.
+      description: Any process lists the targets of all distributors, for the tenants of the credential. Only `admin` gets `ignored`, `refused`, and the reasons in `problems`.
       responses:
         "200":
           description: The targets, and the parts of the setting that are ignored.
@@ -966,6 +966,18 @@ paths:
                   ignored: { type: array, items: { type: string } }
                   problems: { type: array, items: { type: string }, description: "Reasons why targets may be missing, such as an outage of the API server." }
                   partial: { type: boolean, description: "A distributor did not answer." }
+                  refused:
+                    type: array
+                    description: "The addresses that the distributors and this process have refused in the last day, the latest first; at most 1,000."
+                    items:
+                      type: object
+                      properties:
+                        address: { type: string }
+                        reason: { type: string, description: "As in `flamestore_auth_refused_total`." }
+                        message: { type: string, description: "The error of the first request." }
+                        userAgent: { type: string }
+                        requests: { type: integer }
+                        lastMs: { type: integer }
         default: { $ref: "#/components/responses/Error" }
   /api/v1/tenant_limits:
     get:
@@ -1186,12 +1198,12 @@ paths:
         the largest part of it that may be in wrong stacks. That is normally below 0.01, and more if the range is only a few profiles long.
 
         `groups` of a weighted request has `groupBy`, `step` and `limit`, as in `SelectQuantities`. The response then has those series in `quantity.groups`,
-        from the same read as the weights. It lacks them if they do not fit into memory, or while a cluster has members of version 0.5.
+        from the same read as the weights. It lacks them if they do not fit into memory.
 
         ### Function tables
 
         To get a flame graph and its table from one merge, ask for the flame graph, and set `maxFunctions` to the number of rows. The response then has both
-        `flamegraph` and `functions`. While a cluster still has a querier or a query-frontend of version 0.4, it may lack `functions`.
+        `flamegraph` and `functions`.
 
         `maxNodes` limits the list to the functions with the largest totals. The default is that of flame graphs (`max_flamegraph_nodes_default`).
         The list is sorted by self value.
@@ -1199,8 +1211,7 @@ paths:
         ### Functions of one name
 
         With `"withFiles": true`, flame graphs, trees, function tables and sandwiches tell [functions of one name](frames.md#functions-of-one-name) apart, by labels such
-        as `load (orders.py)`. In a side of `Diff` or of `/api/v1/compare`, it applies to both sides. While a cluster has members of version 0.6, some functions may
-        stay merged.
+        as `load (orders.py)`. In a side of `Diff` or of `/api/v1/compare`, it applies to both sides.
 
         ### Origins
 
@@ -1210,7 +1221,7 @@ paths:
         `isKindInferred` means that only the names and sizes of packages decide the kind. Select one service, because the response infers one main package.
 
         Origins need all symbols of the blocks, which a plain flame graph does not read. If these do not fit into memory, the response has no `origins`
-        and is marked as partial. It can also lack them while a cluster has members of version 0.5.
+        and is marked as partial.
 
         ### Callers and callees
 
@@ -2091,7 +2102,7 @@ components:
       required: [profileType, unit, quantity, left, right, change, noise, common, concurrent, verdict, warnings, functions, matched, rows]
       properties:
         benchmarkAdvice: { type: string, description: "How to fix the iterations, if the stacks are those of a benchmark tool that runs for a fixed time by default." }
-        breakdown: { $ref: "#/components/schemas/Breakdown", description: "The amounts that add up. They are absent if a side is empty, and from servers up to version 0.3." }
+        breakdown: { $ref: "#/components/schemas/Breakdown", description: "The amounts that add up. They are absent if a side is empty." }
         change: { type: [number, "null"], description: "The relative change of the cost. It is `null` if a side is empty." }
         common: { type: number, description: "The relative change that all functions share, as load causes it. It is 0 if it is within noise, or if most of the work did not move together." }
         concurrent: { type: boolean, description: "The sides share at least half of the shorter one's time, as a canary does." }
@@ -2113,8 +2124,8 @@ components:
         warnings: { type: array, items: { $ref: "#/components/schemas/ComparisonWarning" } }
     ComparisonRow:
       type: object
-      description: "One [function](frames.md) with all its lines. `before`, `after` and `difference` are its measured costs with callees; a cause has only the stacks that it explains. Servers up to version 0.3 do not send these three."
-      required: [name, kind, related, change, noise, total, self, folded, foldedCount, callers, callees]
+      description: "One [function](frames.md) with all its lines. `before`, `after` and `difference` are its measured costs with callees; a cause has only the stacks that it explains."
+      required: [name, kind, related, change, noise, before, after, difference, total, self, folded, foldedCount, callers, callees]
       properties:
         after: { type: number }
         before: { type: number }
@@ -2496,7 +2507,7 @@ components:
     RowKind:
       type: string
       enum: [slower, faster, moved, follows, noise, traffic]
-      description: "`slower`: The function is a cause: it grew beyond noise, and no other function explains that. `faster`: The function is a cause of a saving. That also needs a lower measured cost. `moved`: The function was renamed or inlined, or another caller does its work. `follows`: The function changed because of a cause. `noise`: The function changed within noise, or not at all. `traffic`: The function changed with the requests of `endpoint`, at about the same cost of each. flamectl up to version 0.6 gets `follows` instead."
+      description: "`slower`: The function is a cause: it grew beyond noise, and no other function explains that. `faster`: The function is a cause of a saving. That also needs a lower measured cost. `moved`: The function was renamed or inlined, or another caller does its work. `follows`: The function changed because of a cause. `noise`: The function changed within noise, or not at all. `traffic`: The function changed with the requests of `endpoint`, at about the same cost of each."
     RuntimeEffect:
       type: object
       required: [work, cost]
@@ -2576,11 +2587,11 @@ components:
     SpanName:
       type: object
       description: "The spans of one service that have one name."
-      required: [name, spans, total]
+      required: [name, service, spans, total]
       properties:
         isUsualBelowSample: { type: boolean, description: "Most spans have a single sample. Spans without one are unknown, so the mean is too high." }
         name: { type: string }
-        service: { type: string, description: "Servers up to version 0.3 send none, and add up all services." }
+        service: { type: string }
         spans: { type: integer, format: int64, description: "The number of spans that have samples." }
         total: { type: integer, format: int64, description: "The sum of their values." }
     SpanReport:

@@ -166,7 +166,7 @@ fn parameters_have_several_spellings_and_defaults() {
     for more in ["", "&format=JSON", "&max_nodes=10&group_by=pod", "&refreshToken=x&_=7"] {
         assert_eq!(ticks(&format!("/pyroscope/render?query=old{more}")), 7, "{more}");
     }
-    assert_eq!(ticks("/render?query=old.cpu%7B%7D&from=now-1h"), 7, "a query of an older server");
+    assert_eq!(ticks("/render?query=old.cpu%7B%7D&from=now-1h"), 7, "a query of Pyroscope before 1.0");
     // Both sides have the same query, or the same times.
     let sides = "leftFrom=now-1h&leftUntil=now-20m&rightFrom=now-20m&rightUntil=now";
     let compared = get(&format!("/pyroscope/render-diff?from=now-5m&until=now&query=old&{sides}&format=json"));

@@ -1,7 +1,6 @@
 //! Upgrades, kills and suspends every process of a cluster under load.
 
 use std::path::PathBuf;
-use std::process::Command;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
@@ -12,7 +11,6 @@ use flamestore_tests::kinds::{self, Kind};
 use flamestore_tests::load::Load;
 use flamestore_tests::member::Member;
 use flamestore_tests::programs::binary;
-use flamestore_tests::run::run;
 use flamestore_tests::server::DEFAULT_TIMEOUTS;
 use flamestore_tests::stores::S3;
 use flamestore_tests::{Client, Server, until};
@@ -40,10 +38,6 @@ const FLAGS: [&str; 7] = [
     "-distributor.ingestion-rate-limit-mb=1000",
     "-distributor.ingestion-burst-size-mb=1000",
 ];
-
-/// Version 0.1 has no route for the other kinds of request, or ignores their parameters.
-const KINDS_OF_0_1: [&str; 9] =
-    ["series", "label values", "flame graph", "functions", "time series", "averages", "heatmap", "diff", "render"];
 
 struct Cluster {
     members: Vec<Member>,
@@ -75,14 +69,13 @@ fn every_profile_counts_once_while_processes_are_stopped_killed_and_suspended() 
 }
 
 #[test]
-#[ignore = "run it with `cargo xtask upgrade-test REV`"]
+#[ignore = "run it with `cargo xtask upgrade-test`"]
 fn every_profile_counts_once_during_upgrades_and_faults() {
     let other = PathBuf::from(std::env::var_os("FLAMESTORE_OTHER_RELEASE").expect("the program of another revision"));
     let Some(store) = S3::start() else { return };
     let mut cluster =
         Cluster::start(&store, |name, role, flags, others| Member::start_as(other.clone(), name, role, flags, others));
-    let version = run(Command::new(&other).arg("-version"), Duration::from_secs(60));
-    cluster.fix_answers(|kind| !version.contains("version 0.1.") || KINDS_OF_0_1.contains(&kind.name));
+    cluster.fix_answers();
     for (what, program) in [("an upgrade", binary()), ("a downgrade", other)] {
         cluster.restart_each(what, |server| {
             server.stop();
@@ -108,15 +101,15 @@ impl Cluster {
         Cluster { members, load: Load::new(), fixed: Arc::default() }
     }
 
-    /// Stores a history, and notes the answer to a request of each kind that the cluster knows.
-    fn fix_answers(&mut self, is_known: impl Fn(&Kind) -> bool) {
+    /// Stores a history, and notes the answer to a request of each kind.
+    fn fix_answers(&mut self) {
         let past = Past::start();
         let distributor = &self.clients("distributor")[0];
         let frontend = &self.clients("query-frontend")[0];
         kinds::push_older(&past, distributor);
         kinds::push_newer(&past, distributor);
         let answered = |kind: Kind| (kind.clone(), until(kind.name, || kind.ask(frontend)));
-        self.fixed = kinds::all(&past).into_iter().filter(is_known).map(answered).collect();
+        self.fixed = kinds::all(&past).into_iter().map(answered).collect();
     }
 
     /// Repeats the fixed requests until `stop` is set. They may fail or be partial, but not differ.

@@ -154,18 +154,18 @@ fn the_endpoint_compares_levels_searches_and_filters() {
 }
 
 #[test]
-fn an_older_server_gets_a_comparison_of_sums() {
+fn pyroscope_gets_a_comparison_of_sums() {
     let mut pprof = PprofWriter::new();
     pprof.sample_type("cpu", "nanoseconds");
     let main = pprof.frame("main");
     pprof.sample(&[main], &[10_000_000], &[]);
     let pprof = pprof.finish();
-    let old = serve(move |path| match path {
+    let pyroscope = serve(move |path| match path {
         "/api/v1/compare" => answer("404 Not Found", b"404 page not found"),
         path if path.ends_with("/SelectMergeProfile") => answer("200 OK", &pprof),
         _ => answer("200 OK", b""),
     });
-    let diff = |condition: &str| run_at(&old, &["diff", "a", "b", "--type", CPU, "--fail-if", condition], b"");
+    let diff = |condition: &str| run_at(&pyroscope, &["diff", "a", "b", "--type", CPU, "--fail-if", condition], b"");
     let ran = diff("total>10%");
     assert!(ran.text().contains("SELF BEFORE") && ran.text().contains("ok   total>10%: 10.0 ms to 10.0 ms"), "{ran:?}");
     assert!(ran.err.contains("the values are plain sums"), "{ran:?}");

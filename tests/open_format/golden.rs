@@ -210,33 +210,6 @@ fn buckets_of_every_generation_return_the_recorded_results() {
     }
 }
 
-/// Waits until the newest version among the live blocks is this one.
-fn until_version(server: &Server, version: u64) {
-    until("another version", || {
-        let listed: Value = serde_json::from_str(&server.client().get("/api/v1/blocks")?).expect("JSON");
-        let newest = listed["blocks"].as_array().expect("blocks").iter().filter_map(|it| it["version"].as_u64()).max();
-        (newest == Some(version)).then_some(()).ok_or_else(|| format!("{listed}\n{}", server.log()))
-    });
-}
-
-#[test]
-fn blocks_of_version_2_are_converted_back_for_a_rollback() {
-    let mut server = start("50ms", &[]);
-    for _ in 0..2 {
-        push_hours(&server.client());
-        push_round(&server.client(), START, 1);
-        server.stop();
-        server.start_again();
-    }
-    until_version(&server, 2);
-    let expected = answers(&server.client());
-    server.stop();
-    server.set_flags(flags("50ms", &["-compactor.block-version=1".to_owned()]));
-    server.start_again();
-    until_version(&server, 1);
-    assert_eq!(answers(&server.client()), expected);
-}
-
 #[test]
 #[ignore = "needs Python"]
 fn the_sql_recipes_work_on_every_generation() {

@@ -1,4 +1,4 @@
-//! Tests the requests to `/pyroscope/render` of scripts that were written for older servers.
+//! Tests the requests to `/pyroscope/render` of scripts that were written for Pyroscope before 1.0.
 
 use flamestore_pprof::encode::PprofWriter;
 

@@ -178,8 +178,7 @@ impl Compactor {
         }
         let deletions: BTreeSet<Ulid> =
             job.sources.iter().flat_map(|s| base.deletions_of(s.ulid)).map(|d| d.id).collect();
-        let max_version = self.max_block_version(job).await;
-        let resources = self.resources(BlockLimits { max_version, ..job.limits });
+        let resources = self.resources(job.limits);
         // Boxed because the futures are large and would be part of all their callers' futures.
         let mut merge = Box::pin(Merge::open(&sources, tenant, job.level, &deletions, &job.cuts, &resources)).await?;
         let ids = Arc::<[Ulid]>::from(merge.upcoming());
@@ -187,8 +186,7 @@ impl Compactor {
         self.merging.lock().retain(|ids| ids.strong_count() > 0);
         self.merging.lock().push(Arc::downgrade(&ids));
         // The plan would have the same job again and again.
-        if matches!((&job.sources[..], &ids[..]), ([source], [_]) if source.level == job.level && source.version <= max_version)
-            && deletions.is_empty()
+        if matches!((&job.sources[..], &ids[..]), ([source], [_]) if source.level == job.level) && deletions.is_empty()
         {
             return Err(Fault::internal(format!("block {} is too large, but cannot be split", job.sources[0].ulid)));
         }

@@ -1,4 +1,4 @@
-//! Makes the entries of a large index brief, and gives them their details again before a rollback.
+//! Makes the entries of a large index brief.
 
 use flamestore_index::{Index, Snapshot, View};
 use flamestore_model::Fault;
@@ -11,32 +11,15 @@ const MAX_DATASETS: usize = 4096;
 impl Compactor {
     pub(crate) fn needs_conversion(&self, snapshot: &Snapshot) -> bool {
         if snapshot.is_brief() {
-            return !self.config.brief_index;
+            return false;
         }
 
         let datasets: usize = snapshot.blocks.iter().map(|meta| meta.datasets.len()).sum();
-        self.config.brief_index && (datasets > MAX_DATASETS || snapshot.blocks.iter().any(|meta| meta.shard.is_range()))
+        datasets > MAX_DATASETS || snapshot.blocks.iter().any(|meta| meta.shard.is_range())
     }
 
     pub(crate) async fn convert_index(&self, index: &Index, view: &View) -> Result<(), Fault> {
         if !self.needs_conversion(&view.snapshot) {
-            return Ok(());
-        }
-        if view.snapshot.is_brief() {
-            let detailed = self.admin.with_details(index.tenant(), &view.snapshot.blocks).await?;
-            let edit = |snapshot: &mut Snapshot| {
-                detailed.iter().for_each(|meta| snapshot.add_details(meta.clone()));
-                if let Some(meta) = snapshot.blocks.iter().find(|meta| meta.is_brief()) {
-                    return Err(Fault::unavailable(format!("the index stays brief until block {} is read", meta.ulid)));
-                }
-                snapshot.set_brief(false);
-                Ok(())
-            };
-            self.admin.edit(index, view, edit).await?;
-            tracing::info!(target: "compactor", tenant = %index.tenant(), "compactor: the index has the details of its blocks");
-            return Ok(());
-        }
-        if !self.is_upgraded() {
             return Ok(());
         }
         let edit = |snapshot: &mut Snapshot| {

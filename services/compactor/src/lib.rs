@@ -20,17 +20,15 @@ mod damaged;
 mod debug_info;
 mod duplicates;
 mod forecast;
-mod formats;
 mod idle;
 mod index_form;
 mod metrics;
 mod role;
 mod summaries;
 mod summary_sweep;
-mod system;
 
 pub use config::CompactorConfig;
-pub use disk::{Disk, FileSystem, Resource, Space};
+pub use disk::{Disk, FileSystem};
 pub use idle::CHECK_EVERY;
 pub use metrics::CompactorMetrics;
 pub use role::ROLE;

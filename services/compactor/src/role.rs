@@ -37,17 +37,9 @@ pub const ROLE: RoleSpec = RoleSpec {
 
 fn build(context: &Arc<Context>) -> Result<Arc<dyn Component>, Fault> {
     let memory = context.memory.budget.part("compaction", context.memory.parts.compaction);
-    let cluster = context.cluster.clone();
-    let is_standalone = context.is_standalone;
-    let started = context.clock.monotonic_nanos();
-    let oldest_protocol = move || {
-        let knows_members = is_standalone || cluster.clock().since(started) >= GOSSIP_TIME;
-        knows_members.then(|| cluster.members().iter().map(|member| member.protocol).fold(u32::MAX, u32::min))
-    };
     let parts = CompactorParts {
         name: context.me().id,
         reads: reads(context, &memory)?,
-        oldest_protocol: Box::new(oldest_protocol),
         memory,
         pacing: context.pacing(),
         disk: Arc::new(FileSystem),

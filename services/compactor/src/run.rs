@@ -15,7 +15,7 @@ use flamestore_model::{Fault, HoleCause, TenantId, TimeRange};
 use flamestore_objstore::Bucket;
 use flamestore_scan::ReadContext;
 use flamestore_server::DamageMetrics;
-use flamestore_tasks::{Pacing, Periodic, blocking};
+use flamestore_tasks::{Pacing, Periodic};
 use flamestore_telemetry::{Metrics, Traces};
 use tokio::sync::Mutex;
 use tokio::time::{MissedTickBehavior, interval};
@@ -41,8 +41,6 @@ pub struct CompactorParts {
     pub pacing: Pacing,
     /// For writing summaries.
     pub reads: Arc<ReadContext>,
-    /// Returns the oldest protocol among the members of the cluster, or `None` while some may be unknown.
-    pub oldest_protocol: Box<dyn Fn() -> Option<u32> + Send + Sync>,
     pub disk: Arc<dyn Disk>,
     pub metrics: Arc<Metrics>,
     pub traces: Traces,
@@ -116,7 +114,6 @@ impl Compactor {
         for mistake in self.config.mistakes() {
             tracing::warn!(target: "compactor", "{mistake}");
         }
-        self.clear_folder().await;
         self.clear_unfinished().await;
         let mut compact = interval(self.config.compaction_interval.max(MIN_INTERVAL));
         let mut round = 0;
@@ -149,15 +146,6 @@ impl Compactor {
             () = self.summarise_recent_periodically() => {}
             // Runs concurrently, because the disk may fill up during a merge, also because of it.
             () = self.watch_disk_space() => {}
-        }
-    }
-
-    /// Deletes temporary files of merges that a crashed process has left.
-    async fn clear_folder(&self) {
-        let spill = self.spill.clone();
-        let cleared = blocking(move || spill.clear()).await;
-        if let Ok(Err(fault)) = cleared {
-            tracing::warn!(target: "compactor", %fault, "compactor: the folder cannot be cleared; large blocks may not be compacted");
         }
     }
 
@@ -347,8 +335,9 @@ impl Compactor {
         // A corrected retention may restore marked blocks, and the losses between them must then still be known.
         let marked = view.snapshot.dead.iter().filter(|dead| dead.why == Why::Retention);
         let marked_from_nanos = marked.map(|dead| dead.evicted_before_nanos.unwrap_or(i64::MIN)).min();
-        let is_over = |Loss { range, .. }: &Loss| {
-            ages.is_expired(TimeRange { from_nanos: range.to_nanos, ..*range })
+        let is_over = |Loss { range, part }: &Loss| {
+            !part.is_for_space()
+                && ages.is_expired(TimeRange { from_nanos: range.to_nanos, ..*range })
                 && marked_from_nanos.is_none_or(|from_nanos| range.to_nanos < from_nanos)
                 && view.live.iter().all(|block| block.min_time_nanos > range.to_nanos)
         };
@@ -356,6 +345,7 @@ impl Compactor {
             view.list_in(snapshot);
             snapshot.deletions.retain(|d| !expired_requests.iter().any(|(id, _)| *id == d.id));
             snapshot.losses.retain(|loss| !is_over(loss));
+            self.end_expired_losses_for_space(index.tenant(), snapshot);
             Ok(())
         };
         let published = self.admin.edit(index, view, edit).await?;
@@ -400,7 +390,8 @@ impl Compactor {
             partial: view.partial.len(),
             quarantined: view.snapshot.quarantined.len(),
             lost: view.snapshot.lost.len(),
-            losses: view.snapshot.losses.len(),
+            // A size limit renews its loss every day, and a full disk has an alert of its own.
+            losses: view.snapshot.losses.iter().filter(|loss| !loss.part.is_for_space()).count(),
             suddenly_expired: self.suddenly_expired(tenant, &view.snapshot),
             incomplete_summaries: view.snapshot.summaries.iter().filter(is_incomplete).count(),
             holes: view

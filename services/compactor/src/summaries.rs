@@ -61,8 +61,7 @@ impl Compactor {
         let ages = self.ages(index.tenant(), &view.snapshot);
         let started = self.clock.monotonic_nanos();
         let mut last = Ok(());
-        // Older versions would drop these summaries, or write them again in their own format.
-        if self.days(&view.snapshot, ages).is_empty() || !self.is_upgraded() {
+        if self.days(&view.snapshot, ages).is_empty() {
             return Ok(());
         }
         if view.unlisted > 0 {
@@ -100,7 +99,7 @@ impl Compactor {
             };
             due.extend((!is_current).then_some(*hour));
         }
-        let wants_day = (day.needs_summary() || !due.is_empty() || (day.needs_details() && self.keeps_details()))
+        let wants_day = (day.needs_summary() || !due.is_empty() || day.needs_details())
             && self.settled_ms(Period::Day, from_nanos) <= now_ms
             && !ages.is_expired(Period::Day.around(from_nanos));
         if due.is_empty() && !wants_day {

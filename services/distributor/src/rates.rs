@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use flamestore_limits::{Limits, Overrides, RateLimiter};
 use flamestore_model::{Fault, TenantId};
-use flamestore_remote::{CHARGES_SINCE, Peers, RateHandler};
+use flamestore_remote::{Peers, RateHandler};
 use flamestore_ring::{Cluster, Member, Role};
 use flamestore_tasks::Periodic;
 use futures::future::join_all;
@@ -38,24 +38,17 @@ impl Rates {
 
     /// See [`RateLimiter::admit`].
     pub(crate) fn admit(&self, tenant: &TenantId, bytes: usize, limits: &Limits) -> Result<(), Fault> {
-        self.limiter.admit(tenant, bytes, limits, self.share())
+        self.limiter.admit(tenant, bytes, limits)
     }
 
     /// See [`RateLimiter::owe`].
     pub(crate) fn owe(&self, tenant: &TenantId, bytes: usize, limits: &Limits) {
-        self.limiter.owe(tenant, bytes, limits, self.share());
+        self.limiter.owe(tenant, bytes, limits);
     }
 
     /// See [`RateLimiter::refund`].
     pub(crate) fn refund(&self, tenant: &TenantId, bytes: usize) {
         self.limiter.refund(tenant, bytes);
-    }
-
-    /// Each distributor of an earlier version keeps an equal share of a rate for itself. Returns the rest.
-    fn share(&self) -> f64 {
-        let ring = self.cluster.ring(Role::Distributor);
-        let reporting = ring.members().filter(|member| member.protocol >= CHARGES_SINCE).count();
-        reporting.max(1) as f64 / ring.len().max(1) as f64
     }
 
     /// Sends reports until the future is dropped.
@@ -69,8 +62,7 @@ impl Rates {
             return;
         }
         let ring = self.cluster.ring(Role::Distributor);
-        let others =
-            ring.members().filter(|member| member.id != self.peers.local.id && member.protocol >= CHARGES_SINCE);
+        let others = ring.members().filter(|member| member.id != self.peers.local.id);
         join_all(others.map(|member| timeout(REPORT_TIMEOUT, self.report_to(member, &admitted)))).await;
     }
 
@@ -83,9 +75,8 @@ impl Rates {
 
 impl RateHandler for Rates {
     fn charge(&self, admitted: &[(TenantId, u64)]) {
-        let share = self.share();
         for (tenant, bytes) in admitted {
-            self.limiter.charge_reported(tenant, *bytes, &self.overrides.of(tenant), share);
+            self.limiter.charge_reported(tenant, *bytes, &self.overrides.of(tenant));
         }
     }
 }

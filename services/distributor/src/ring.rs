@@ -11,7 +11,7 @@ use std::time::Duration;
 use flamestore_ingest::{Upload, UploadResult};
 use flamestore_memory::RequestBudget;
 use flamestore_model::{FaultId, Fingerprint, Kind, TenantId};
-use flamestore_remote::{Outcome, Peers, STAND_INS_SINCE, no_member};
+use flamestore_remote::{Outcome, Peers, no_member};
 use flamestore_ring::{Cluster, Member, Placement, Role};
 use futures::future::join_all;
 
@@ -200,12 +200,12 @@ impl IngesterRing {
         if (!is_unavailable(&result) && !may_be_stored) || (is_for_load(&result) && !self.repeats.allows_repetition()) {
             placed.owners.clear();
         } else if placed.in_doubt {
-            if placed.upload.content_id.is_none() || (may_be_stored && owner.protocol < STAND_INS_SINCE) {
+            if placed.upload.content_id.is_none() {
                 placed.owners.clear();
                 placed.untried = 0;
             }
-            // The ingester may have restarted at another address. One of version 0.1 would store the profile again.
-            if let Some(again) = self.cluster.member(&owner.id).filter(|member| member.protocol > 0) {
+            // The ingester may have restarted at another address.
+            if let Some(again) = self.cluster.member(&owner.id) {
                 placed.owners.insert(0, Arc::new(again));
             }
         }

@@ -11,19 +11,18 @@ mod transport;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::io::Read;
-use std::net::IpAddr;
 use std::thread;
 use std::time::Duration;
 
 use flamestore_clock::{Rng, SeededRng};
 use flamestore_formats::Assumed;
-use flamestore_model::{Completeness, Missing};
+use flamestore_model::{Completeness, Missing, web_url};
 use flamestore_trust::ServerTrust;
 use flate2::read::MultiGzDecoder;
 use http::header::{
     ACCEPT, ACCEPT_ENCODING, AUTHORIZATION, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, EXPECT, LOCATION,
 };
-use http::{HeaderMap, Response, StatusCode, Uri};
+use http::{HeaderMap, Response, StatusCode};
 use prost::Message;
 use rustls::ClientConfig;
 use serde::de::DeserializeOwned;
@@ -48,7 +47,6 @@ const ACCEPTED: &str = "*/*;allow-utf8-labelnames=true;reads-partial-headers=tru
 const TRUNCATED: &str = "the stacks exceed querier.max_query_bytes, so the total is exact, but functions may be too \
      low or lack their files: select fewer profiles, or raise that limit";
 /// Header that is `true` on partial responses.
-const PARTIAL: &str = "X-Flamestore-Partial";
 /// Header with the names of what a partial response lacks.
 const MISSING: &str = "X-Flamestore-Missing";
 const PROTOBUF: &str = "application/proto";
@@ -131,9 +129,8 @@ impl Client {
     /// certificate rarely has a loopback name, so the client does not verify it, and sends no token or password.
     pub(crate) fn for_local_probe(connection: &Connection) -> Result<Option<Client>, Failure> {
         let (url, _) = target::read(connection)?;
-        let host = url.parse::<Uri>().ok().and_then(|url| Some(url.host()?.trim_matches(['[', ']']).to_owned()));
-        let is_loopback = |host: String| host == "localhost" || host.parse().is_ok_and(|ip: IpAddr| ip.is_loopback());
-        let Some(rest) = url.strip_prefix("http://").filter(|_| host.is_some_and(is_loopback)) else { return Ok(None) };
+        let is_loopback = web_url::parse(&url).is_some_and(|url| web_url::is_loopback(&url));
+        let (Some(rest), true) = (url.strip_prefix("http://"), is_loopback) else { return Ok(None) };
         let tls = tls::config(connection, ServerTrust::Any)?;
         Ok(Some(Client::with(connection, format!("https://{rest}"), None, tls)))
     }
@@ -317,6 +314,15 @@ impl Client {
         serde_json::from_slice(&bytes).map_err(Failure::bad_answer)
     }
 
+    /// Ends the session of a token of `flamectl login`, whatever credential the client has.
+    pub(crate) fn end_session(&self, token: &str) -> Result<(), Failure> {
+        let delete = self.agent.delete(format!("{}/api/v1/session", self.url));
+        match delete.header(AUTHORIZATION, format!("Bearer {token}")).call() {
+            Ok(response) if response.status() == StatusCode::NO_CONTENT => Ok(()),
+            sent => self.succeeded(sent).map(drop),
+        }
+    }
+
     /// Returns the failure for an incomplete response.
     pub(crate) fn broken_off(&self, error: &std::io::Error) -> Failure {
         Failure::new(Exit::Unreachable, format!("the response of {} is incomplete: {error}", self.url))
@@ -341,7 +347,7 @@ impl Client {
         if matches!(response.status(), StatusCode::OK | StatusCode::ACCEPTED) {
             let header = |name: &str| response.headers().get(name).and_then(|value| value.to_str().ok());
             let names = header(MISSING).into_iter().flat_map(|names| names.split("; "));
-            self.completeness.borrow_mut().merge(&Completeness::parse(header(PARTIAL) == Some("true"), names));
+            self.completeness.borrow_mut().merge(&Completeness::parse(names));
             return Ok(response);
         }
         let (parts, body) = response.into_parts();

@@ -4,6 +4,7 @@ use std::io::Write;
 
 use clap::{Args, ValueEnum};
 use flamestore_index::DeletedHistory;
+use flamestore_model::time_text::rfc3339;
 use flamestore_model::{MillisRange, TenantId};
 use form_urlencoded::Serializer;
 use serde::Deserialize;
@@ -91,10 +92,7 @@ struct Receipt {
     state: String,
     blocks_to_rewrite: u64,
     blocks_to_delete: u64,
-    /// Absent in answers of older servers.
-    #[serde(default)]
     promise: String,
-    #[serde(default)]
     remains: Vec<Remainder>,
 }
 
@@ -134,7 +132,7 @@ pub(crate) fn remove_tenant(connection: &Connection, args: &RemoveTenant) -> Res
     let tenant = TenantId::parse(&args.name).map_err(|fault| Failure::usage(fault.message))?;
     let client = Client::new(&Connection { tenant: Some(args.name.clone()), ..connection.clone() })?;
     let answer = client.request(&format!("/api/v1/tenants/{tenant}/remove"))?;
-    // The server refuses a wrong name only if it can tell, and version 0.3 never does.
+    // The server refuses a wrong name only if it can tell.
     if serde_json::from_str(&answer).is_ok_and(|it: Receipt| it.profiles == Some(0) && it.summaries.is_none()) {
         note!("flamectl: warning: the tenant {tenant} had no profiles: unless you expect that, check the name");
     }
@@ -158,8 +156,8 @@ fn show<T: DeserializeOwned>(
 fn parameters(selector: &str, range: MillisRange) -> String {
     Serializer::new(String::new())
         .append_pair("query", selector)
-        .append_pair("from", &range.from_ms.to_string())
-        .append_pair("until", &range.until_ms.to_string())
+        .append_pair("from", &rfc3339(range.from_ms))
+        .append_pair("until", &rfc3339(range.until_ms))
         .finish()
 }
 
@@ -197,9 +195,7 @@ fn write_receipt(out: &mut Output, receipt: &Receipt) -> Result<(), Failure> {
     }
     write_matches(out, receipt.profiles, receipt.summaries.as_ref())?;
     writeln!(out, "state     {state}{blocks}")?;
-    if !promise.is_empty() {
-        writeln!(out, "promise   {promise}")?;
-    }
+    writeln!(out, "promise   {promise}")?;
     for Remainder { place, until } in &receipt.remains {
         writeln!(out, "remains   {place}, until {until}")?;
     }

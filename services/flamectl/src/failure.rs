@@ -78,8 +78,7 @@ impl Failure {
         Failure::new(Exit::File, format!("{path}: {error}"))
     }
 
-    /// Whether the server answered with an error. An older server, or a cluster in an upgrade, does that for a newer
-    /// kind of request.
+    /// Whether the server answered with an error. Pyroscope does that for the requests that only Flamestore has.
     pub(crate) fn is_answer(&self) -> bool {
         matches!(self.exit, Exit::Refused | Exit::ServerFailed)
     }

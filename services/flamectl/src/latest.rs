@@ -57,7 +57,7 @@ impl Latest {
     }
 }
 
-/// Returns `None` if the server refuses the request, as an older one may.
+/// Returns `None` if the server refuses the request, as Pyroscope does.
 fn quantities(
     client: &Client,
     selection: &Selection,

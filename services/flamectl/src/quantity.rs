@@ -33,8 +33,6 @@ pub(crate) struct Quantity {
 impl Quantity {
     pub(crate) fn of(wire: &TreeQuantity) -> Quantity {
         let summary = wire.summary.clone().unwrap_or_default();
-        // Servers up to version 0.3 send no amounts.
-        let has_amounts = summary.range_seconds > 0.0;
         Quantity {
             is_rate: wire.kind() == QuantityKind::Rate,
             mean: summary.mean,
@@ -42,9 +40,9 @@ impl Quantity {
             per_instance: summary.per_instance,
             instances: summary.instances,
             coverage: summary.coverage,
-            amount: if has_amounts { summary.amount } else { summary.sum },
-            measured_amount: if has_amounts { summary.measured_amount } else { summary.sum },
-            range_mean: if has_amounts { summary.range_mean } else { summary.mean },
+            amount: summary.amount,
+            measured_amount: summary.measured_amount,
+            range_mean: summary.range_mean,
             is_short_run: summary.is_short_run,
             weight_error: wire.weight_error,
             marks: summary.marks.iter().filter_map(|mark| Mark::with_id(&mark.id)).collect(),

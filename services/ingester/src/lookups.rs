@@ -114,7 +114,7 @@ impl Lookups {
         let mut state = self.state.lock();
         if state.table_version.replace(version) != Some(version) {
             let mut others = self.context.cluster.members();
-            others.retain(|member| member.has(Role::Ingester) && member.protocol > 0 && member.id != self.me);
+            others.retain(|member| member.has(Role::Ingester) && member.id != self.me);
             if state.set_ingesters(others) {
                 self.absent.invalidate();
             }

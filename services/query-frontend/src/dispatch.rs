@@ -8,7 +8,7 @@ use bytes::Bytes;
 use flamestore_analysis::{AnyRequest, AnyResponse, QueryLimits, RemoteQuerier, Session};
 use flamestore_contract::Answer;
 use flamestore_model::{Completeness, Fault, FaultId, Missing};
-use flamestore_remote::{AMOUNTS_SINCE, Failover, RunOutput, SignsOfLife, WORKLOADS_SINCE, can_try_another};
+use flamestore_remote::{Failover, RunOutput, SignsOfLife, can_try_another};
 use flamestore_request_codec::{decode_response, encode_request};
 use flamestore_ring::{Member, Role};
 use flamestore_server::Context;
@@ -22,28 +22,11 @@ const SMALL_RESPONSE_BYTES: usize = 64 << 10;
 /// A partial answer waits this long for that of another querier, or as long as it has taken itself.
 const MIN_SECOND_TRY: Duration = Duration::from_secs(2);
 
-/// An older querier would not understand a request, or answer it by other rules.
-pub(crate) fn answers_requests(querier: &Member) -> bool {
-    querier.protocol >= AMOUNTS_SINCE
-}
-
 fn missed_processes(answer: &Answer<AnyResponse>) -> usize {
     answer.completeness.iter().filter(|missing| matches!(missing, Missing::Process(_))).count()
 }
 
 impl QuerierPool {
-    /// Returns whether the query-frontend must compute a request itself during an upgrade.
-    pub(crate) fn is_too_old_for(&self, request: &AnyRequest) -> bool {
-        let ring = self.context.cluster.ring(Role::Querier);
-        self.has_only_older_queriers()
-            || (request.is_about_findings() && ring.members().any(|querier| querier.protocol < WORKLOADS_SINCE))
-    }
-
-    fn has_only_older_queriers(&self) -> bool {
-        let ring = self.context.cluster.ring(Role::Querier);
-        !ring.is_empty() && !ring.members().any(answers_requests)
-    }
-
     /// Tries further queriers while one fails for a reason of its own, is silent, or cannot read the bucket. If one has
     /// missed a process, one more is asked, because the fault may be in its own network.
     pub(crate) async fn dispatch(
@@ -52,7 +35,6 @@ impl QuerierPool {
         request: &AnyRequest,
     ) -> Result<Answer<AnyResponse>, Fault> {
         let mut others = self.queriers();
-        others.retain(answers_requests);
         let first = self.assign(&mut others);
         // A tenant may get an error in place of the partial answer of a querier without the bucket.
         let mut failover = self
@@ -121,7 +103,6 @@ impl RemoteQuerier for QuerierPool {
         // The request that asks already has a slot of this process.
         let answer = match self.context.me().has(Role::Querier) {
             true => self.run_here(limits, request).await?,
-            false if self.has_only_older_queriers() => return Ok(Completeness::default()),
             false => self.dispatch(limits, &request).await?,
         };
         Ok(answer.completeness)

@@ -3,12 +3,10 @@
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use flamestore_analysis::regressions::DeploysRequest;
 use flamestore_analysis::{AnyRequest, AnyResponse, Caller, Queriers, QueryLimits, Session};
 use flamestore_contract::Answer;
 use flamestore_memory::TenantSlots;
 use flamestore_model::{Fault, FaultId, Missing, TenantId};
-use flamestore_remote::FURTHER_SUBJECTS_SINCE;
 use flamestore_ring::Role;
 use flamestore_rpc::{Capabilities, Tenants};
 use flamestore_server::Context;
@@ -16,7 +14,6 @@ use flamestore_source::Sources;
 use flamestore_tasks::{Priority, QueryPermit, QueryQueue};
 use flamestore_telemetry::metrics::metrics;
 
-use crate::dispatch::answers_requests;
 use crate::pool::QuerierPool;
 
 metrics! {
@@ -131,7 +128,7 @@ impl Queriers for Frontend {
     }
 
     async fn run(&self, limits: &Arc<QueryLimits>, request: AnyRequest) -> Result<Answer<AnyResponse>, Fault> {
-        if self.pool.is_too_old_for(&request) || request.expands() {
+        if request.expands() {
             let _permits = self.admit_here(limits).await?;
             return self.count_partial(self.session(limits).answer(request).await);
         }
@@ -146,14 +143,8 @@ impl Queriers for Frontend {
     fn slots(&self) -> usize {
         let own = self.context.config.querier.max_concurrent;
         let ring = self.context.cluster.ring(Role::Querier);
-        let slots = ring.members().filter(|it| answers_requests(it)).map(|querier| self.pool.slots_of(querier));
+        let slots = ring.members().map(|querier| self.pool.slots_of(querier));
         slots.reduce(usize::saturating_add).unwrap_or(own)
-    }
-
-    fn max_subjects(&self) -> usize {
-        let ring = self.context.cluster.ring(Role::Querier);
-        let has_older = ring.members().any(|querier| querier.protocol < FURTHER_SUBJECTS_SINCE);
-        if has_older { 1 } else { DeploysRequest::MAX_SUBJECTS }
     }
 
     fn running(&self) -> usize {

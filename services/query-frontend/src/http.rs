@@ -175,7 +175,7 @@ async fn render(
     let answer = async {
         let known = ["query", "from", "until", "max-nodes", "format", "groupBy", "aggregation", "name"];
         let parameters = Parameters::read(query, &known)?;
-        // Older servers call the query `name`.
+        // Pyroscope before 1.0 calls the query `name`.
         let text = if parameters.get("query").is_none() && parameters.get("name").is_some() { "name" } else { "query" };
         let selection = parameters.selection_of([text, "from", "until"], caller.limits.now_ms)?;
         if let Some(format) = FileFormat::parse(parameters.word("format").as_deref())? {

@@ -1,5 +1,5 @@
 //! Chooses queriers by their load. Reads through them for the requests that the query-frontend computes itself: files and
-//! pprofs, and all requests while all queriers run an older version.
+//! pprofs.
 
 use std::collections::HashMap;
 use std::sync::Arc;

@@ -30,7 +30,7 @@ pub enum KeyStatus {
     Active,
     /// A key of Flamestore only.
     Ours,
-    /// Pyroscope's key, accepted and without effect, for this reason.
+    /// Accepted and without effect, for this reason.
     NoEffect(&'static str),
     /// Pyroscope's key, and ignoring it would be unsafe: any value but the default stops the start, for this reason.
     Refused(&'static str),

@@ -15,15 +15,15 @@ Generated from the registry of keys in `crates/base/config`; do not edit by hand
 
 Values come from the defaults, then from the YAML file of `-config.file`, then from flags. Flags take one dash or two,
 `-name=value` or `-name value`; a bool may stand alone. With `-config.expand-env` the file may hold `${VAR}` and
-`${VAR:-default}`. An unknown key or flag stops the start and names the nearest one. Durations: `15s`, `1h30m`, `7d`.
+`${VAR:-default}` ([variables](config-entries.md#variables-of-the-environment)). An unknown key or flag stops the start and names the nearest one. Durations: `15s`, `1h30m`, `7d`.
 
 Keys marked *ours* exist only here; all others have the name and the meaning they have in Grafana Pyroscope. Keys marked
-*not used yet* are read and checked; the log names each that is set. Further keys of Pyroscope are
+*not used yet* are read and checked; the log names each that is set. Further keys, mostly those of Pyroscope, are
 [accepted without effect, or refused](config-ignored.md).
 ";
 
 const IGNORED_HEAD: &str = "\
-# Keys of Pyroscope without effect
+# Keys without effect
 
 Generated from the registry of keys in `crates/base/config`; do not edit by hand. [Configuration](config.md) has the other keys.
 

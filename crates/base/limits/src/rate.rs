@@ -100,10 +100,9 @@ impl RateLimiter {
     }
 
     /// Admits a push whose first profile has `bytes`, or returns the exceeded limit. A profile larger than the bucket needs
-    /// a full bucket, which goes into debt. `share` is the part of the rate that belongs to the distributors that report to
-    /// each other.
-    pub fn admit(&self, tenant: &TenantId, bytes: usize, limits: &Limits, share: f64) -> Result<(), Fault> {
-        let (rate, burst) = (rate_of(limits, share), limits.ingestion_burst_bytes());
+    /// a full bucket, which goes into debt.
+    pub fn admit(&self, tenant: &TenantId, bytes: usize, limits: &Limits) -> Result<(), Fault> {
+        let (rate, burst) = (rate_of(limits), limits.ingestion_burst_bytes());
         let Err(missing) = self.take(tenant, bytes as f64, rate, burst) else {
             return Ok(());
         };
@@ -122,8 +121,8 @@ impl RateLimiter {
 
     /// Charges a further profile of an admitted push. It is always admitted, if necessary as debt: a client could only
     /// repeat the whole push, including the stored part.
-    pub fn owe(&self, tenant: &TenantId, bytes: usize, limits: &Limits, share: f64) {
-        let (rate, burst) = (rate_of(limits, share), limits.ingestion_burst_bytes());
+    pub fn owe(&self, tenant: &TenantId, bytes: usize, limits: &Limits) {
+        let (rate, burst) = (rate_of(limits), limits.ingestion_burst_bytes());
         self.with_bucket(tenant, rate, burst, |bucket| bucket.spend(bytes as f64));
     }
 
@@ -146,8 +145,8 @@ impl RateLimiter {
     }
 
     /// Charges bytes that another distributor has admitted.
-    pub fn charge_reported(&self, tenant: &TenantId, bytes: u64, limits: &Limits, share: f64) {
-        let rate = rate_of(limits, share);
+    pub fn charge_reported(&self, tenant: &TenantId, bytes: u64, limits: &Limits) {
+        let rate = rate_of(limits);
         self.with_bucket(tenant, rate, limits.ingestion_burst_bytes(), |bucket| {
             bucket.spend_reported(bytes as f64, rate)
         });
@@ -160,8 +159,8 @@ impl RateLimiter {
 }
 
 /// Bytes a second with which a bucket is refilled.
-fn rate_of(limits: &Limits, share: f64) -> f64 {
-    limits.ingestion_rate_bytes().max(0.0) * share
+fn rate_of(limits: &Limits) -> f64 {
+    limits.ingestion_rate_bytes().max(0.0)
 }
 
 /// Evicts an eighth of the table at once, which amortises the search.
@@ -221,23 +220,23 @@ mod tests {
         let limiter = RateLimiter::new(ManualClock::at_nanos(0));
         let limits = Limits::default();
         let t = tenant("a");
-        limiter.admit(&t, 3 << 20, &limits, 1.0).unwrap();
-        limiter.owe(&t, 6 << 20, &limits, 1.0);
+        limiter.admit(&t, 3 << 20, &limits).unwrap();
+        limiter.owe(&t, 6 << 20, &limits);
         // 5 MiB are owed, 1 more is wanted, and 4 MiB a second come.
-        assert_eq!(limiter.admit(&t, 1 << 20, &limits, 1.0).unwrap_err().again_after_secs, Some(2));
+        assert_eq!(limiter.admit(&t, 1 << 20, &limits).unwrap_err().again_after_secs, Some(2));
     }
 
     #[test]
     fn the_refusal_names_the_limit_and_the_size() {
         let limiter = RateLimiter::new(ManualClock::at_nanos(0));
         let limits = Limits::default();
-        limiter.admit(&tenant("a"), 4 << 20, &limits, 1.0).unwrap();
-        let fault = limiter.admit(&tenant("a"), 2 << 20, &limits, 1.0).unwrap_err();
+        limiter.admit(&tenant("a"), 4 << 20, &limits).unwrap();
+        let fault = limiter.admit(&tenant("a"), 2 << 20, &limits).unwrap_err();
         assert_eq!((fault.kind, fault.discard), (Kind::Limited, Some(Discard::RateLimited)));
         // 2 MiB are missing, and 4 MiB a second come.
         assert_eq!(fault.again_after_secs, Some(1));
         let slow = Limits { ingestion_rate_mb: 0.25, ..Limits::default() };
-        assert_eq!(limiter.admit(&tenant("a"), 2 << 20, &slow, 1.0).unwrap_err().again_after_secs, Some(8));
+        assert_eq!(limiter.admit(&tenant("a"), 2 << 20, &slow).unwrap_err().again_after_secs, Some(8));
         for word in ["4.0 MiB", "2.0 MiB", "ingestion_rate_mb"] {
             assert!(fault.message.contains(word), "{}", fault.message);
         }

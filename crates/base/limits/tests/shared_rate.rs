@@ -24,7 +24,7 @@ fn accepted(limits: &Limits, load: impl Fn(usize, usize) -> usize) -> [usize; 2]
     for step in 0..2 * STEPS_PER_MINUTE {
         for (at, limiter) in limiters.iter().enumerate() {
             for _ in 0..load(at, step) / PUSH_PERCENT {
-                pushes[step / STEPS_PER_MINUTE] += usize::from(limiter.admit(&tenant, push_bytes, limits, 1.0).is_ok());
+                pushes[step / STEPS_PER_MINUTE] += usize::from(limiter.admit(&tenant, push_bytes, limits).is_ok());
             }
         }
         clock.advance(STEP);
@@ -39,7 +39,7 @@ fn exchange_reports(limiters: &[RateLimiter], limits: &Limits) {
     for (at, sender) in limiters.iter().enumerate() {
         for (tenant, bytes) in sender.take_report() {
             for other in limiters[..at].iter().chain(&limiters[at + 1..]) {
-                other.charge_reported(&tenant, bytes, limits, 1.0);
+                other.charge_reported(&tenant, bytes, limits);
             }
         }
     }
@@ -79,7 +79,7 @@ fn the_debt_of_a_report_is_repaid_within_a_minute() {
     let limiter = RateLimiter::new(ManualClock::at_nanos(0));
     let limits = Limits::default();
     let tenant = TenantId::anonymous();
-    limiter.charge_reported(&tenant, u64::MAX, &limits, 1.0);
-    assert_eq!(limiter.admit(&tenant, 0, &limits, 1.0).unwrap_err().again_after_secs, Some(60));
+    limiter.charge_reported(&tenant, u64::MAX, &limits);
+    assert_eq!(limiter.admit(&tenant, 0, &limits).unwrap_err().again_after_secs, Some(60));
     assert_eq!(limiter.take_report(), []);
 }

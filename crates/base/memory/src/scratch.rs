@@ -37,21 +37,6 @@ impl Scratch {
         self.written.load(Ordering::Relaxed)
     }
 
-    /// Deletes the files `*.spill`, which earlier versions left after a crash.
-    pub fn clear(&self) -> Result<(), Fault> {
-        let entries = match fs::read_dir(&self.dir) {
-            Err(e) if e.kind() == ErrorKind::NotFound => return Ok(()),
-            entries => entries.map_err(|e| self.unusable(e))?,
-        };
-        for entry in entries {
-            let path = entry.map_err(|e| self.unusable(e))?.path();
-            if path.extension().is_some_and(|extension| extension == "spill") {
-                fs::remove_file(&path).map_err(|e| self.unusable(e))?;
-            }
-        }
-        Ok(())
-    }
-
     /// Creates an empty file.
     pub fn file(&self) -> Result<ScratchFile, Fault> {
         self.create().map_err(|e| self.unusable(e))
@@ -174,7 +159,6 @@ mod tests {
     fn files_can_be_read_at_any_offset_and_are_deleted_on_drop() {
         let dir = tempfile::tempdir().unwrap();
         let spill = Scratch::new(dir.path().join("a/b"), "compactor.data_dir");
-        spill.clear().unwrap();
         let (mut one, mut two) = (spill.file().unwrap(), spill.file().unwrap());
         one.append(b"hello").unwrap();
         two.append(b"world").unwrap();
@@ -185,16 +169,5 @@ mod tests {
         assert!(two.read_at(&mut read, 4).unwrap_err().message.contains("compactor.data_dir"));
         drop((one, two));
         assert_eq!(std::fs::read_dir(dir.path().join("a/b")).unwrap().count(), 0);
-    }
-
-    #[test]
-    fn clearing_removes_only_spill_files() {
-        let dir = tempfile::tempdir().unwrap();
-        for name in ["7-1.spill", "notes.txt"] {
-            std::fs::write(dir.path().join(name), "x").unwrap();
-        }
-        Scratch::new(dir.path(), "compactor.data_dir").clear().unwrap();
-        let left: Vec<_> = std::fs::read_dir(dir.path()).unwrap().map(|e| e.unwrap().file_name()).collect();
-        assert_eq!(left, ["notes.txt"]);
     }
 }

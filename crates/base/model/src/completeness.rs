@@ -105,15 +105,13 @@ impl Missing {
 pub struct Completeness(BTreeSet<Missing>);
 
 impl Completeness {
-    /// Reads the [names](Missing::name) of a message. Versions up to 0.3 have no name for a block.
-    pub fn parse<'a>(is_partial: bool, names: impl IntoIterator<Item = &'a str>) -> Self {
+    /// Reads the [names](Missing::name) of a message.
+    pub fn parse<'a>(names: impl IntoIterator<Item = &'a str>) -> Self {
         let parse = |name: &str| {
             let fixed = Missing::FIXED.into_iter().find(|missing| missing.name() == name);
             fixed.unwrap_or_else(|| Missing::Process(name.to_owned()))
         };
-        let mut found: Completeness = names.into_iter().map(parse).collect();
-        found.add_if(is_partial && found.is_complete(), Missing::Block);
-        found
+        names.into_iter().map(parse).collect()
     }
 
     pub fn is_complete(&self) -> bool {
@@ -178,8 +176,7 @@ mod tests {
     #[test]
     fn every_reason_is_read_back_from_its_name() {
         let all: Completeness = Missing::FIXED.into_iter().chain([Missing::ingester("a")]).collect();
-        assert_eq!(Completeness::parse(true, all.iter().map(Missing::name)), all);
-        assert_eq!(Completeness::parse(true, []), Missing::Block.into());
-        assert!(Completeness::parse(false, []).is_complete());
+        assert_eq!(Completeness::parse(all.iter().map(Missing::name)), all);
+        assert!(Completeness::parse([]).is_complete());
     }
 }

@@ -206,7 +206,7 @@ impl Mark {
 #[serde(from = "MarkFields", into = "MarkFields")]
 pub struct Marks(u32);
 
-/// Versions up to 0.6 refuse more than 16 bits in `marks`, and skip the other field.
+/// The encoding between processes: `marks` has the lower 16 bits, and `more_marks` the upper ones.
 #[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
 struct MarkFields {

@@ -110,7 +110,7 @@ impl QueryText {
             return Ok(QueryText { profile_type, selector: Selector::parse(&rest)?, offset_ms });
         }
         let mut query = Self::inside(rest)?;
-        // Older servers have the service and the type in one name: `checkout.cpu{…}`.
+        // Pyroscope before 1.0 has the service and the type in one name: `checkout.cpu{…}`.
         if let Some((service, word)) = head.rsplit_once('.').filter(|(_, word)| known_word(word).is_ok()) {
             query.selector.matchers.push(Matcher::equal(names::SERVICE_NAME, service));
             head = word;
@@ -123,7 +123,7 @@ impl QueryText {
     }
 
     /// Returns the other meaning of a name like `checkout.cpu`, if the text has one. Without braces it is read as a
-    /// service, but may be a service and a type, as in older servers. With braces it is the other way round.
+    /// service, but may be a service and a type, as in Pyroscope before 1.0. With braces it is the other way round.
     pub fn other_reading(text: &str) -> Option<Self> {
         let text = text.trim();
         let (name, braces) = text.split_at(text.find('{').unwrap_or(text.len()));

@@ -41,13 +41,13 @@ pub(crate) fn response_from_wire(message: wire::ReadAnswer) -> Result<Answer<Byt
 
 fn envelope(Answer { completeness, reads, .. }: Answer<()>) -> wire::ReadAnswer {
     let missing = completeness.iter().map(|missing| missing.name().to_owned()).collect();
-    wire::ReadAnswer { partial: completeness.lacks_data(), missing, reads: reads_to_wire(&reads), ..Default::default() }
+    wire::ReadAnswer { missing, reads: reads_to_wire(&reads), ..Default::default() }
 }
 
 fn open(message: wire::ReadAnswer) -> Result<Answer<Option<WireResult>>, Fault> {
-    let wire::ReadAnswer { fault, partial, missing, reads, result, .. } = message;
+    let wire::ReadAnswer { fault, missing, reads, result, .. } = message;
     crate::fault::check(fault)?;
-    let completeness = Completeness::parse(partial, missing.iter().map(String::as_str));
+    let completeness = Completeness::parse(missing.iter().map(String::as_str));
     Ok(Answer { value: result, completeness, reads: reads_from_wire(&reads) })
 }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use flamestore_contract::{AnswerPart, AnswerSender, Health, Lookup, Presence, Query, Reader, Scope, UnreadableBlock};
+use flamestore_contract::{AnswerPart, AnswerSender, Health, Lookup, Presence, Query, Scope, UnreadableBlock};
 use flamestore_flamegraph::budget;
 use flamestore_ingest::{Upload, UploadResult};
 use flamestore_memory::{Budget, RequestBudget, Reservation};
@@ -14,6 +14,7 @@ use flamestore_model::{Fault, FaultId, Kind, ProfileId, TenantId};
 use flamestore_proto::flamestore::internal::v1 as wire;
 use flamestore_report::targets::TargetsReport;
 use flamestore_ring::Member;
+use flamestore_rpc::SessionId;
 use flamestore_tasks::Priority;
 use flamestore_telemetry::traces;
 use flamestore_trust::ClusterSecret;
@@ -24,8 +25,7 @@ use wire::store_client::StoreClient;
 
 use crate::failover::SignsOfLife;
 use crate::network::PeerConnection;
-use crate::older::{OlderPeer, STREAMS_SINCE, TARGETS_SINCE};
-use crate::peer::{Outcome, Peer, RunOutput};
+use crate::peer::{Outcome, Peer, RunOutput, SessionAction};
 use crate::push_queue::{Caller, PushOutcome, PushQueue};
 use crate::recipient::{self, AddRecipient};
 use crate::server::MAX_MESSAGE_BYTES;
@@ -78,11 +78,12 @@ impl Peer for GrpcPeer {
     }
 
     async fn read(&self, tenant: &TenantId, scope: &Scope, queries: &[Query], out: &AnswerSender) -> Result<(), Fault> {
-        if self.member.protocol < STREAMS_SINCE {
-            return OlderPeer { peer: self, scope }.read(tenant, queries, out).await;
-        }
         let wire_queries = queries.iter().map(query::to_wire).collect::<Result<_, _>>()?;
-        let request = wire::ReadRequest { queries: wire_queries, ..read_request(tenant, scope) };
+        let request = wire::ReadRequest {
+            tenant: tenant.as_str().into(),
+            queries: wire_queries,
+            scope: Some(query::scope_to_wire(scope)),
+        };
         let mut chunks = self.call(self.timeouts.read, self.client().read(request)).await?.into_inner();
         let mut left = queries.len();
         while left > 0 {
@@ -139,11 +140,6 @@ impl Peer for GrpcPeer {
     }
 
     async fn probe(&self, was_unreachable: bool) -> Result<Health, Fault> {
-        if self.member.protocol == 0 {
-            // Such members have no probes, but respond to an empty upload.
-            let empty = wire::UploadRequest { tenant: TenantId::anonymous().as_str().into(), ..Default::default() };
-            return self.call(PROBE_TIMEOUT, self.client().upload(empty)).await.map(|_| Health::Ready);
-        }
         let response = self.call(PROBE_TIMEOUT, self.client().probe(wire::ProbeRequest { was_unreachable })).await?;
         Ok(match response.into_inner() {
             wire::ProbeResponse { starting: true, .. } => Health::Starting,
@@ -163,21 +159,26 @@ impl Peer for GrpcPeer {
     }
 
     async fn offers(&self) -> Result<Vec<u64>, Fault> {
-        if self.member.protocol < TARGETS_SINCE {
-            return Ok(Vec::new());
-        }
         let response = self.call(self.timeouts.push, self.client().offers(wire::OffersRequest {})).await?.into_inner();
         fault::check(response.fault).map(|()| response.offers)
     }
 
     async fn targets(&self) -> Result<TargetsReport, Fault> {
-        if self.member.protocol < TARGETS_SINCE {
-            return Err(Fault::unavailable("it has an older version, and lists its targets only itself"));
-        }
         let response =
             self.call(self.timeouts.push, self.client().targets(wire::TargetsRequest {})).await?.into_inner();
         fault::check(response.fault)?;
         serde_json::from_slice(&response.report).map_err(|_| crate::strings::malformed("the list of targets"))
+    }
+
+    async fn session(&self, session: SessionId, action: SessionAction) -> Result<bool, Fault> {
+        let request = wire::SessionRequest {
+            hash: Bytes::copy_from_slice(&session.hash.to_be_bytes()),
+            end_ms: session.end_ms,
+            ends: action == SessionAction::End,
+        };
+        // A slow bucket is no reason to avoid the member. The caller has a timeout.
+        let response = self.client().session(request).await.map_err(|status| self.unreachable(status))?.into_inner();
+        fault::check(response.fault).map(|()| response.has_ended)
     }
 
     async fn charge(&self, admitted: &[(TenantId, u64)]) -> Result<(), Fault> {
@@ -219,14 +220,6 @@ impl GrpcPeer {
             }
         };
         Fault::of(FaultId::PartUnreachable, message).caused_by(status)
-    }
-
-    /// Runs one query with the call of the protocols before [`STREAMS_SINCE`].
-    pub(crate) async fn read_one(&self, tenant: &TenantId, scope: &Scope, query: &Query) -> Result<AnswerPart, Fault> {
-        let request = wire::ReadRequest { query: Some(query::to_wire(query)?), ..read_request(tenant, scope) };
-        let mut chunks = self.call(self.timeouts.read, self.client().read(request)).await?.into_inner();
-        let (message, memory) = self.receive(&mut chunks).await?;
-        Ok(AnswerPart { memory: Some(memory), ..answer::from_wire(message)? })
     }
 
     /// Receives the next message of a stream. The timeout applies to each chunk.
@@ -297,10 +290,6 @@ impl GrpcPeer {
             Err(fault) => Outcome::Unknown(fault),
         }
     }
-}
-
-fn read_request(tenant: &TenantId, scope: &Scope) -> wire::ReadRequest {
-    wire::ReadRequest { tenant: tenant.as_str().into(), scope: Some(query::scope_to_wire(scope)), ..Default::default() }
 }
 
 /// Returns whether a call failed because no connection could be opened, or because the process at the address refused it.

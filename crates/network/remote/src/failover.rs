@@ -17,7 +17,6 @@ use futures::FutureExt;
 use futures::future::{BoxFuture, select_all};
 use tokio::sync::Notify;
 
-use crate::older::STAND_INS_SINCE;
 use crate::peer::{can_try_another, no_member};
 use crate::peers::Peers;
 
@@ -26,8 +25,6 @@ pub(crate) const SIGN_OF_LIFE_EVERY: Duration = Duration::from_millis(500);
 /// The silence after which the next member is asked too, and the same for a member that has failed lately.
 const HEDGE_AFTER: Duration = Duration::from_secs(2);
 const HEDGE_AVOIDED_AFTER: Duration = Duration::from_millis(250);
-/// Of the members of earlier versions, only store-gateways send signs of life.
-const HEDGE_OLDER_AFTER: Duration = Duration::from_secs(20);
 /// The calls of one request that run at a time. A further one replaces a silent one.
 const MAX_RUNNING: usize = 3;
 /// Keeps an overload from sending each request to every member.
@@ -166,7 +163,6 @@ impl<'a> Failover<'a> {
             true => self.give_up_after,
             // If many are silent, they may all wait for the bucket, and each further call adds to its load.
             false if self.peers.is_avoided(newest) && running < MAX_RUNNING => Some(HEDGE_AVOIDED_AFTER),
-            false if newest.protocol < STAND_INS_SINCE && self.role != Role::StoreGateway => Some(HEDGE_OLDER_AFTER),
             false => Some(HEDGE_AFTER),
         };
         while let Some(silence) = limit {

@@ -11,7 +11,6 @@ mod local;
 mod lookup;
 mod memory;
 mod network;
-mod older;
 mod peer;
 mod peers;
 mod push_queue;
@@ -26,13 +25,9 @@ pub use client::Timeouts;
 pub use failover::{Failover, SignsOfLife};
 pub use local::{
     CompactorHandler, DistributorHandler, HandlerSlot, IngesterHandler, LocalRoles, RateHandler, RequestHandler,
-    StoreGatewayHandler,
+    SessionHandler, StoreGatewayHandler,
 };
 pub use network::{Network, PeerConnection, TcpNetwork, not_connected};
-pub use older::{
-    AMOUNTS_SINCE, CHARGES_SINCE, FURTHER_SUBJECTS_SINCE, INSTANCE_SHARES_SINCE, LOSSES_SINCE, STAND_INS_SINCE,
-    STREAMS_SINCE, WORKLOADS_SINCE,
-};
-pub use peer::{Outcome, Peer, RunOutput, can_try_another, is_unreachable, no_member};
+pub use peer::{Outcome, Peer, RunOutput, SessionAction, can_try_another, is_unreachable, no_member};
 pub use peers::Peers;
 pub use server::StoreServer;

@@ -13,10 +13,11 @@ use flamestore_ingest::{Upload, UploadResult};
 use flamestore_memory::{Budget, RequestBudget};
 use flamestore_model::{Fault, FaultId, ProfileId, TenantId};
 use flamestore_report::targets::TargetsReport;
+use flamestore_rpc::SessionId;
 use flamestore_tasks::Priority;
 
 use crate::failover::SignsOfLife;
-use crate::peer::{Outcome, Peer, RunOutput};
+use crate::peer::{Outcome, Peer, RunOutput, SessionAction};
 
 /// The calls of [`Peer`] that an ingester handles.
 #[async_trait]
@@ -37,7 +38,7 @@ pub trait IngesterHandler: Send + Sync {
         queries: &[Query],
         out: &AnswerSender,
     ) -> Result<(), Fault>;
-    /// Like `read`, for the profiles of another ingester. Fails with `PartUnreachable` if the copy of its log cannot be used.
+    /// Like `read`, for the profiles of another ingester. Fails with `PartUnreachable` if its WAL archive cannot be used.
     async fn read_copy(
         &self,
         tenant: &TenantId,
@@ -85,6 +86,12 @@ pub trait RateHandler: Send + Sync {
     fn charge(&self, admitted: &[(TenantId, u64)]);
 }
 
+/// The handler of [`Peer::session`].
+#[async_trait]
+pub trait SessionHandler: Send + Sync {
+    async fn session(&self, session: SessionId, action: SessionAction) -> Result<bool, Fault>;
+}
+
 /// The handler of a role, if this process has it. The reference is weak, because handlers make calls themselves.
 pub struct HandlerSlot<T: ?Sized>(OnceLock<Weak<T>>);
 
@@ -117,6 +124,7 @@ pub struct LocalRoles {
     pub compactor: HandlerSlot<dyn CompactorHandler>,
     pub distributor: HandlerSlot<dyn DistributorHandler>,
     pub rates: HandlerSlot<dyn RateHandler>,
+    pub sessions: HandlerSlot<dyn SessionHandler>,
     /// Each running read of heads or blocks holds a clone.
     reading: Arc<()>,
     is_waiting_for_bucket: AtomicBool,
@@ -134,6 +142,7 @@ impl LocalRoles {
             compactor: HandlerSlot::default(),
             distributor: HandlerSlot::default(),
             rates: HandlerSlot::default(),
+            sessions: HandlerSlot::default(),
             reading: Arc::default(),
             is_waiting_for_bucket: AtomicBool::default(),
         })
@@ -221,5 +230,9 @@ impl Peer for LocalRoles {
     async fn charge(&self, admitted: &[(TenantId, u64)]) -> Result<(), Fault> {
         self.rates.get()?.charge(admitted);
         Ok(())
+    }
+
+    async fn session(&self, session: SessionId, action: SessionAction) -> Result<bool, Fault> {
+        self.sessions.get()?.session(session, action).await
     }
 }

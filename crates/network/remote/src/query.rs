@@ -20,7 +20,6 @@ const OPERATORS: [MatchOp; 4] = [MatchOp::Equal, MatchOp::NotEqual, MatchOp::Reg
 pub fn to_wire(query: &Query) -> Result<wire::Query, Fault> {
     let kind = match query {
         Query::Labels(_) => Kind::Labels,
-        // This is a kind and not a field, because older versions refuse unknown kinds but ignore unknown fields.
         Query::Points(query) if query.timed => Kind::TimedPoints,
         Query::Points(_) => Kind::Points,
         Query::Spans(_) => Kind::Spans,
@@ -65,7 +64,7 @@ pub fn to_wire(query: &Query) -> Result<wire::Query, Fault> {
                 message.label_names = names.clone();
             }
             LabelsWanted::All => {}
-            // Without `some_labels`, version 0.6 ignores the names, and returns all labels.
+            // Without `some_labels`, the names are those of pseudo-labels that are returned beside all labels.
             LabelsWanted::AllAndPeriod => message.label_names = vec![SAMPLING_PERIOD.to_owned()],
         },
         Query::Bounds { from_nanos } => message.from_nanos = *from_nanos,

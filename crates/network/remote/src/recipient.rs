@@ -44,8 +44,7 @@ impl Interceptor for AddRecipient {
     }
 }
 
-/// Refuses calls of strangers, and calls for other members than the one with this id. Calls of version 0.1 name no
-/// member, and are accepted unless the secret is required.
+/// Refuses calls of strangers, and calls for other members than the one with this id.
 #[derive(Clone)]
 pub(crate) struct CheckRecipient {
     id: Arc<str>,
@@ -75,10 +74,9 @@ impl Interceptor for CheckRecipient {
             return Err(Status::new(NOT_A_MEMBER, "internal calls need the secret in cluster.secret_file"));
         }
         match named {
-            Some(named) if named != self.id.as_bytes() => {
-                Err(Status::new(MISMATCH, format!("the address now belongs to {}", self.id)))
-            }
-            _ => Ok(request),
+            Some(named) if named == self.id.as_bytes() => Ok(request),
+            Some(_) => Err(Status::new(MISMATCH, format!("the address now belongs to {}", self.id))),
+            None => Err(Status::new(MISMATCH, format!("internal calls name their recipient in {KEY}"))),
         }
     }
 }

@@ -2,13 +2,15 @@
 
 use std::sync::Arc;
 use std::task::Poll;
+use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use flamestore_contract::{AnswerPart, Health, Query, Scope, UnreadableBlock, produce, whole};
+use flamestore_contract::{AnswerPart, Health, Query, Scope, UnreadableBlock, produce};
 use flamestore_memory::{DecodeBudget, Reservation};
 use flamestore_model::{Fault, TenantId};
 use flamestore_proto::flamestore::internal::v1 as wire;
+use flamestore_rpc::SessionId;
 use flamestore_tasks::{Priority, QueryQueue};
 use flamestore_telemetry::traces;
 use futures::stream::{self, BoxStream};
@@ -24,7 +26,7 @@ use wire::store_server::{Store, StoreServer as GrpcServer};
 use crate::failover::{FIRST_SIGN_OF_LIFE_AFTER, SIGN_OF_LIFE_EVERY};
 use crate::local::LocalRoles;
 use crate::network::Network;
-use crate::peer::Peer;
+use crate::peer::{Peer, SessionAction};
 use crate::recipient::CheckRecipient;
 use crate::strings::fixed;
 use crate::{answer, fault, lookup, memory, query, upload};
@@ -71,7 +73,7 @@ struct Call {
 impl StoreServer {
     /// Answers in a task of its own. So it works on the next part while the last one is sent, and a full connection never
     /// stops it in the middle of a part. The task ends when the caller has gone.
-    async fn respond<F>(&self, sends_signs: bool, answer: impl FnOnce(Call) -> F) -> Response<Chunks>
+    async fn respond<F>(&self, answer: impl FnOnce(Call) -> F) -> Response<Chunks>
     where
         F: Future<Output = Result<(), Fault>> + Send + 'static,
     {
@@ -95,7 +97,7 @@ impl StoreServer {
         signs.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut all = stream::poll_fn(move |context| match messages.poll_recv(context) {
             Poll::Pending => {
-                while sends_signs && signs.poll_tick(context).is_ready() {
+                while signs.poll_tick(context).is_ready() {
                     if !local.is_waiting_for_bucket() {
                         return Poll::Ready(Some(sign_of_life(&local)));
                     }
@@ -123,8 +125,7 @@ impl Call {
     async fn read(self, request: wire::ReadRequest) -> Result<(), Fault> {
         let tenant = &TenantId::parse(&request.tenant)?;
         let scope = &query::scope_from_wire(request.scope)?;
-        let wants_one_message = request.query.is_some();
-        let queries = request.query.into_iter().chain(request.queries).map(query::from_wire);
+        let queries = request.queries.into_iter().map(query::from_wire);
         let queries = &queries.collect::<Result<Vec<_>, _>>()?;
         // Samples are only passed on, at the pace of a client.
         let is_merged = queries.iter().any(|query| !matches!(query, Query::Samples(_)));
@@ -136,11 +137,6 @@ impl Call {
         };
         let local = &self.local;
         let mut parts = produce(|out| async move { local.read(tenant, scope, queries, &out).await });
-        if wants_one_message {
-            return self
-                .send(AnswerPart::last(whole(&queries[0], &mut parts, self.local.memory.max_bytes()).await?))
-                .await;
-        }
         while let Some(part) = parts.try_next().await? {
             self.send(part).await?;
         }
@@ -163,20 +159,17 @@ impl Store for StoreServer {
 
     async fn read(&self, request: Request<wire::ReadRequest>) -> Result<Response<Chunks>, Status> {
         let request = request.into_inner();
-        Ok(self.respond(request.query.is_none(), |call| call.read(request)).await)
+        Ok(self.respond(|call| call.read(request)).await)
     }
 
     async fn run(&self, request: Request<wire::RunRequest>) -> Result<Response<Chunks>, Status> {
         let request = request.into_inner();
-        Ok(self.respond(request.wants_signs_of_life, |call| call.run(request)).await)
+        Ok(self.respond(|call| call.run(request)).await)
     }
 
     async fn upload(&self, request: Request<wire::UploadRequest>) -> Result<Response<wire::UploadResponse>, Status> {
         let wire::UploadRequest { tenant, uploads, time_left_ms } = request.into_inner();
-        let time_left = match time_left_ms {
-            0 => crate::client::Timeouts::default().push,
-            ms => std::time::Duration::from_millis(ms),
-        };
+        let time_left = Duration::from_millis(time_left_ms);
         let count = uploads.len();
         let stored = async {
             let uploads = uploads.into_iter().map(upload::from_wire).collect::<Result<_, _>>()?;
@@ -233,6 +226,16 @@ impl Store for StoreServer {
         let fault = report.as_ref().err().map(fault::to_wire);
         let report = serde_json::to_vec(&report.unwrap_or_default()).unwrap_or_default().into();
         Ok(Response::new(wire::TargetsResponse { fault, report }))
+    }
+
+    async fn session(&self, request: Request<wire::SessionRequest>) -> Result<Response<wire::SessionResponse>, Status> {
+        let wire::SessionRequest { hash, end_ms, ends } = request.into_inner();
+        let hash =
+            hash.as_ref().try_into().map_err(|_| Status::invalid_argument("the id of a session has 16 bytes"))?;
+        let action = if ends { SessionAction::End } else { SessionAction::Check };
+        let has_ended = self.local.session(SessionId { hash: u128::from_be_bytes(hash), end_ms }, action).await;
+        let fault = has_ended.as_ref().err().map(fault::to_wire);
+        Ok(Response::new(wire::SessionResponse { fault, has_ended: has_ended.unwrap_or_default() }))
     }
 
     async fn charge(&self, request: Request<wire::ChargeRequest>) -> Result<Response<wire::ChargeResponse>, Status> {

@@ -10,9 +10,9 @@ use flamestore_clock::{ManualClock, SystemClock};
 use flamestore_config::sections::{ClusterSection, SecretMode};
 use flamestore_contract::{Answer, AnswerPart, AnswerSender, Query, QueryResult, Reader, Scope, next_part, produce};
 use flamestore_memory::{Budget, DecodeBudget, RequestBudget};
-use flamestore_model::{Fault, FaultId, LabelSet, Select, TenantId, TimeRange, TreeQuery};
+use flamestore_model::{Fault, FaultId, LabelSet, TenantId};
 use flamestore_remote::{Failover, LocalRoles, Outcome, Peer, Peers, StoreServer, TcpNetwork, Timeouts};
-use flamestore_ring::{Member, PROTOCOL, Role};
+use flamestore_ring::{Member, Role};
 use flamestore_tasks::QueryQueue;
 use flamestore_trust::ClusterSecret;
 use futures::future::ready;
@@ -88,7 +88,7 @@ fn with_secret(secret: &str, secret_mode: SecretMode) -> TcpNetwork {
 }
 
 fn member(id: &str, address: SocketAddr) -> Member {
-    Member { id: id.into(), grpc_address: address.to_string(), protocol: PROTOCOL, ..Member::default() }
+    Member { id: id.into(), grpc_address: address.to_string(), ..Member::default() }
 }
 
 #[tokio::test]
@@ -129,19 +129,6 @@ async fn a_member_whose_address_was_reused_is_unreachable() {
     assert_eq!(replaced.flush(None).await.unwrap_err().id, FaultId::PartUnreachable);
     assert!(matches!(replaced.upload(&tenant, Vec::new(), &RequestBudget::default()).await, Outcome::NotSent(_)));
     assert!(peers.is_avoided(&member("replaced", address)) && !peers.is_avoided(&member("querier", address)));
-}
-
-#[tokio::test]
-async fn a_member_of_an_older_version_is_not_asked_for_durations() {
-    let address = serve(Arc::new(Labels(Vec::new()))).await;
-    let read = async |protocol, timed| {
-        let query = TreeQuery { timed, ..TreeQuery::whole(Select::everything(TimeRange::from_millis(0, 1))) };
-        let peer = peers(Budget::unlimited()).of(&Member { protocol, ..member("querier", address) });
-        read_from(&peer, Query::Points(query)).await
-    };
-    let fault = read(1, true).await.unwrap_err();
-    assert!(flamestore_remote::is_unreachable(&fault) && fault.message.contains("older version"), "{fault}");
-    assert!(read(1, false).await.is_ok() && read(PROTOCOL, true).await.is_ok());
 }
 
 #[tokio::test]
@@ -206,7 +193,7 @@ async fn a_read_is_hedged_on_silence_but_not_on_duration() {
         let reader = Arc::new(SlowAtFirst { reads: AtomicUsize::new(0), may_end: Notify::new() });
         peers.local.querier.set(reader.clone());
         peers.local.set_waiting_for_bucket(is_silent);
-        let me = Member { id: peers.local.id.clone(), protocol: PROTOCOL, ..Member::default() };
+        let me = Member { id: peers.local.id.clone(), ..Member::default() };
         let tenant = &TenantId::anonymous();
         let failover = Failover::new(&peers, Role::Querier, [&me, &me]);
         let started = tokio::time::Instant::now();

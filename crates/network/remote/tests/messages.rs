@@ -1,4 +1,4 @@
-//! Checks that the internal gRPC interface stays compatible with earlier versions, because a cluster has several
+//! Checks that the internal gRPC interface stays compatible with the previous release, because a cluster has both
 //! versions during an upgrade.
 
 use std::collections::BTreeSet;
@@ -10,7 +10,7 @@ use prost_types::field_descriptor_proto::Label;
 use prost_types::{DescriptorProto, EnumDescriptorProto, FieldDescriptorProto, FileDescriptorProto, FileDescriptorSet};
 
 const FILE: &str = "flamestore/internal/v1/store.proto";
-const GOLDEN: &str = "tests/golden/messages";
+const GOLDEN: &str = "tests/golden/messages/release.txt";
 
 /// Describes the interface with one line for each method, field and enum value.
 fn definitions(file: &FileDescriptorProto) -> BTreeSet<String> {
@@ -55,28 +55,33 @@ fn in_repository(path: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..").join(path)
 }
 
-fn current() -> BTreeSet<String> {
+fn current() -> FileDescriptorProto {
     let files = FileDescriptorSet::decode(flamestore_proto::INTERNAL_DESCRIPTOR_SET).unwrap();
-    definitions(files.file.iter().find(|file| file.name() == FILE).unwrap())
+    files.file.into_iter().find(|file| file.name() == FILE).unwrap()
+}
+
+/// Returns whether a definition is that of a field whose number is now reserved.
+fn is_reserved(definition: &str, file: &FileDescriptorProto) -> bool {
+    file.message_type.iter().any(|message| {
+        let mut numbers = message.reserved_range.iter().flat_map(|range| range.start()..range.end());
+        definition.starts_with(&format!("{}.", message.name()))
+            && numbers.any(|number| definition.contains(&format!(" = {number}:")))
+    })
 }
 
 #[test]
 #[ignore = "writes to tests/golden at a release"]
 fn write_the_definitions_of_this_version() {
-    let text: String = current().into_iter().map(|definition| definition + "\n").collect();
-    fs::write(in_repository(GOLDEN).join(concat!(env!("CARGO_PKG_VERSION"), ".txt")), text).unwrap();
+    let text: String = definitions(&current()).into_iter().map(|definition| definition + "\n").collect();
+    fs::write(in_repository(GOLDEN), text).unwrap();
 }
 
 #[test]
-fn definitions_of_earlier_versions_are_unchanged() {
-    let current = current();
-    let mut versions = 0;
-    for version in fs::read_dir(in_repository(GOLDEN)).unwrap() {
-        let path = version.unwrap().path();
-        let text = fs::read_to_string(&path).unwrap();
-        let changed: Vec<&str> = text.lines().filter(|definition| !current.contains(*definition)).collect();
-        assert!(changed.is_empty(), "definitions of {} were removed or changed: {changed:#?}", path.display());
-        versions += 1;
-    }
-    assert!(versions > 0);
+fn definitions_of_the_previous_release_are_unchanged_or_reserved() {
+    let file = current();
+    let current = definitions(&file);
+    let released = fs::read_to_string(in_repository(GOLDEN)).unwrap();
+    assert!(released.contains("Store.Read:"), "{released}");
+    let changed = Vec::from_iter(released.lines().filter(|it| !current.contains(*it) && !is_reserved(it, &file)));
+    assert!(changed.is_empty(), "definitions of the previous release were removed or changed: {changed:#?}");
 }

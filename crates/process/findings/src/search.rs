@@ -94,7 +94,7 @@ pub async fn advice(context: &Context, caller: &Caller, request: AdviceRequest) 
 pub async fn deploys(context: &Context, caller: &Caller, request: &RegressionRequest) -> Result<DeployReport, Fault> {
     let deadline = deadline(context);
     let subjects = caller.subjects_with_versions(request).await?;
-    let per_call = subjects.len().div_ceil(concurrent_services(caller)).clamp(1, caller.queriers.max_subjects());
+    let per_call = subjects.len().div_ceil(concurrent_services(caller)).clamp(1, DeploysRequest::MAX_SUBJECTS);
     let list = |some: &[Subject]| {
         let asked = DeploysRequest { request: request.clone(), subject: some[0].clone(), further: some[1..].to_vec() };
         within(deadline, caller.run(asked))

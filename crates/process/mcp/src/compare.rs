@@ -52,11 +52,11 @@ impl Toolbox {
         let causes = shown.iter().filter(|row| row.kind.is_in_breakdown()).count();
         let sums = if filter.is_none() { report.lines_after(causes) } else { Vec::new() };
         let gauge = report.gauge(&right.wanted.profile_type);
-        let all_costs = shown.iter().map(|row| row.cost_change()).chain(sums.iter().map(|line| line.costs));
+        let all_costs = shown.iter().map(|row| row.costs).chain(sums.iter().map(|line| line.costs));
         let column =
             Column::of(gauge, all_costs.map(|costs| report.shown(costs)).flat_map(|costs| [costs.before, costs.after]));
         let of_function = |row: &&Row| {
-            (0.0, cells(report.word(row.kind), report.shown(row.cost_change()), name(row, &right, arguments), &column))
+            (0.0, cells(report.word(row.kind), report.shown(row.costs), name(row, &right, arguments), &column))
         };
         let table = Table {
             header: header(&["kind", "before", "after", "difference", "function"]),

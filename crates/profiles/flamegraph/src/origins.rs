@@ -107,8 +107,8 @@ impl Tree {
         (1..self.names.len() as u32).any(is_plain)
     }
 
-    /// Separates the origins from the names, and applies the rules of the tenant for own code. A name without an origin, as
-    /// a process of version 0.5 sends it, gets the one that it tells by itself.
+    /// Separates the origins from the names, and applies the rules of the tenant for own code. A name without an origin
+    /// gets the one that it tells by itself.
     pub fn with_origins(self, own: OwnCode<'_>) -> Tree {
         self.with_origins_sharing(own, &LibraryTotals::default())
     }

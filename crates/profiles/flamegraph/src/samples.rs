@@ -39,14 +39,6 @@ pub struct SampledProfile<'a> {
 }
 
 impl SampleTable {
-    /// Creates a table with one profile, which has the values of a tree.
-    pub fn of_tree(labels: Labels, time_nanos: i64, stacks: Tree) -> Self {
-        let (nodes, values) =
-            (0u32..).zip(stacks.self_values().iter().copied()).filter(|(_, value)| *value != 0).unzip();
-        let profiles = vec![ProfileRows { series: 0, time_nanos, first_row: 0 }];
-        SampleTable { stacks, series: vec![labels], profiles, nodes, values }
-    }
-
     pub fn stacks(&self) -> &Tree {
         &self.stacks
     }

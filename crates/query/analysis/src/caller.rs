@@ -25,9 +25,6 @@ pub trait Queriers: Send + Sync {
     /// The number of requests that they can run at the same time.
     fn slots(&self) -> usize;
 
-    /// The number of subjects that all of them take in one [`DeploysRequest`](crate::regressions::DeploysRequest).
-    fn max_subjects(&self) -> usize;
-
     /// The number of slots that the requests of this process use now.
     fn running(&self) -> usize;
 }

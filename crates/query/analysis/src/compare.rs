@@ -46,11 +46,9 @@ pub struct CompareRequest {
     pub right: MergeRequest,
     pub limit: usize,
     pub search: Search,
-    /// Frontends and flamectl up to version 0.6 cannot read a row of the kind `traffic`.
+    /// Always true. Without it, a querier of version 0.7 gives rows of the kind `traffic` as `follows`.
     #[serde(default)]
     pub knows_traffic: bool,
-    /// A querier of version 0.6 ignores it.
-    #[serde(default)]
     pub graph: Option<GraphOptions>,
 }
 
@@ -264,7 +262,7 @@ fn report(trees: AddedTrees, counts: &Counts, sides: &[Parts; 2], request: &Comp
     if quantity == QuantityKind::Level && !concurrent && is_same {
         let hours = ((right.first_ms + right.last_ms) - (left.first_ms + left.last_ms)) as f64 / 2.0 / 3_600_000.0;
         for row in rows.iter_mut().filter(|row| row.kind == RowKind::Slower && hours > 0.0) {
-            row.growth_per_hour = row.costs.map(|costs| costs.difference / hours).filter(|growth| *growth > 0.0);
+            row.growth_per_hour = Some(row.costs.difference / hours).filter(|growth| *growth > 0.0);
         }
     }
     let is_unequal = profiled[0].max(profiled[1]) > MAX_PROFILED_RATIO * profiled[0].min(profiled[1]);

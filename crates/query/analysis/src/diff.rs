@@ -18,8 +18,7 @@ pub struct DiffRequest {
     pub form: MergeForm,
     /// `None` means the larger limit of the two selections.
     pub max_nodes: Option<i64>,
-    /// Compares the means of gauges instead of sums. A querier of version 0.6 ignores it.
-    #[serde(default)]
+    /// Compares the means of gauges instead of sums.
     pub has_means: bool,
 }
 

@@ -179,7 +179,7 @@ fn add_spans(endpoints: &mut [EndpointRow], spans: SpanReport) {
     let mut by_name: HashMap<_, _> =
         endpoints.iter_mut().map(|it| ((it.service.clone(), it.name.clone()), it)).collect();
     for usual in spans.names {
-        if let Some(endpoint) = by_name.get_mut(&(usual.service.unwrap_or_default(), usual.name)) {
+        if let Some(endpoint) = by_name.get_mut(&(usual.service, usual.name)) {
             endpoint.spans = usual.spans;
             endpoint.usual = Some(usual.total as f64 / usual.spans as f64);
             endpoint.is_usual_below_sample = usual.is_usual_below_sample;

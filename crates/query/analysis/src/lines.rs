@@ -36,8 +36,7 @@ pub struct LinesRequest {
     /// With `None`, the report has no builds.
     pub range: Option<TimeRange>,
     pub function: String,
-    /// Reads the lines of one version, and only the totals of the others. A querier of version 0.6 ignores it.
-    #[serde(default)]
+    /// Reads the lines of one version, and only the totals of the others.
     pub only_largest: bool,
 }
 

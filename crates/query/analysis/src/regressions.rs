@@ -60,8 +60,6 @@ pub struct ExamineRequest {
 pub struct DeploysRequest {
     pub request: RegressionRequest,
     pub subject: Subject,
-    /// A querier of version 0.6 ignores them.
-    #[serde(default)]
     pub further: Vec<Subject>,
 }
 

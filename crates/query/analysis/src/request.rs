@@ -169,11 +169,6 @@ impl AnyRequest {
         }
     }
 
-    pub fn is_about_findings(&self) -> bool {
-        use AnyRequest::{Analyse, Deploys, Examine, Recheck, Screen};
-        matches!(self, Examine(_) | Deploys(_) | Screen(_) | Analyse(_) | Recheck(_))
-    }
-
     /// Whether the response can be many times as large as the merged data that it is made of.
     pub fn expands(&self) -> bool {
         matches!(self, AnyRequest::Pprof(_))

@@ -231,9 +231,8 @@ impl Table {
         };
         let rows = self.take_sorted(usize::MAX).into_iter().filter(|(_, span)| is_listed(span)).map(row).collect();
         let named = self.names.into_iter().filter(|(_, usual)| usual.spans > 0);
-        let mut names: Vec<_> = named
-            .map(|(NameKey { service, name }, usual)| SpanName { name, service: Some(service), ..usual })
-            .collect();
+        let mut names: Vec<_> =
+            named.map(|(NameKey { service, name }, usual)| SpanName { name, service, ..usual }).collect();
         names.sort_unstable_by_key(|usual| (Reverse(usual.total), usual.name.clone(), usual.service.clone()));
         SpanReport { kind: None, matched: self.matched, rows, names }
     }

@@ -63,18 +63,13 @@ pub struct MergeRequest {
     /// Offset into the past in milliseconds. The limits apply to the range before it is moved back.
     pub offset_ms: i64,
     pub max_nodes: Option<i64>,
-    /// Adds a function table with this limit of rows to a flame graph. A querier of version 0.4 ignores it.
-    #[serde(default)]
+    /// Adds a function table with this limit of rows to a flame graph.
     pub max_functions: Option<i64>,
-    /// Adds the origins of the names to a flame graph with a table, or to a sandwich. A querier of version 0.5 ignores it, and
-    /// one of version 0.6 refuses it for a sandwich.
-    #[serde(default)]
+    /// Adds the origins of the names to a flame graph with a table, or to a sandwich.
     pub origins: bool,
-    /// Tells functions of one name apart by their files. A querier of version 0.6 ignores it.
-    #[serde(default)]
+    /// Tells functions of one name apart by their files.
     pub with_files: bool,
-    /// Adds groups to the quantity of a weighted merge. A querier of version 0.5 ignores it.
-    #[serde(default)]
+    /// Adds groups to the quantity of a weighted merge.
     pub groups: Option<QuantityOptions>,
     pub form: MergeForm,
     pub go_pgo: Option<GoPgo>,
@@ -244,8 +239,8 @@ impl Session {
     }
 }
 
-/// Takes a tree with its stored names. The answer has no origins if some names lack theirs, because a process of version 0.5
-/// has sent them, or their symbols did not fit into memory.
+/// Takes a tree with its stored names. The answer has no origins if some names lack theirs, because their symbols
+/// did not fit into memory.
 fn answer(
     tree: Tree,
     request: &MergeRequest,

@@ -292,13 +292,11 @@ fn profile_of_namesakes(time_ms: i64, functions: &[(&str, i64)], rng: &SeededRng
 }
 
 #[tokio::test]
-async fn a_finding_of_a_namesake_ends_with_its_own_share_and_not_while_names_are_merged() {
-    // The frame without a file is how a process of version 0.6 gives all namesakes.
-    let cases: [(&[(&str, i64)], Recheck); 4] = [
+async fn a_finding_of_a_namesake_ends_with_its_own_share() {
+    let cases: [(&[(&str, i64)], Recheck); 3] = [
         (&[("/app/users.py", 5), ("/app/orders.py", 4)], Recheck::Holds),
         (&[("/app/users.py", 1), ("/app/orders.py", 8)], Recheck::Ended),
         (&[("/app/orders.py", 9)], Recheck::Ended),
-        (&[("", 9)], Recheck::Holds),
     ];
     for (functions, expected) in cases {
         let rng = Arc::new(SeededRng::new(1));

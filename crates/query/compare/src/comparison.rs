@@ -359,7 +359,7 @@ impl Comparison {
                 source: None,
                 change: row.change,
                 noise: row.noise,
-                costs: Some(self.costs(row.explained.unwrap_or(self.total(row.function)))),
+                costs: self.costs(row.explained.unwrap_or(self.total(row.function))),
                 total: self.amounts(self.total(row.function)),
                 own: self.amounts(self.sums[self.keys.self_value(row.function)]),
                 folded: folded.iter().take(MAX_FOLDED).map(|function| self.name(*function)).collect(),

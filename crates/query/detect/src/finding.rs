@@ -20,7 +20,7 @@ use stored::StoredFinding;
 pub struct Finding {
     pub function: String,
     /// The detection names functions by their labels. A stored finding has bare names, and the files of `function` and `call`
-    /// here. Version 0.6 then checks it against all namesakes together, which cannot end it too early.
+    /// here.
     pub file: Option<String>,
     pub call_file: Option<String>,
     /// The nearest own code that calls the function.

@@ -74,15 +74,6 @@ fn is_version(span: &VersionSpan, version: &Option<String>) -> bool {
     version.as_ref() == Some(&span.version)
 }
 
-/// Processes of version 0.6 merge namesakes under their bare name. That counts too, so that an upgrade ends no finding.
-fn keys_of(known: &Finding) -> Vec<Key> {
-    let mut keys = vec![Key::total(&known.function)];
-    if known.file.is_some() {
-        keys.push(Key::total(&known.function_label()));
-    }
-    keys
-}
-
 /// Returns the part of the rise of a finding that a share has.
 fn progress(known: &Finding, share: Share) -> f64 {
     timeline::progress(known.shares.map(|estimate| estimate.share), share.value)
@@ -109,7 +100,7 @@ impl<'a, H: History> Recent<'a, H> {
 
     async fn share_in(&self, span: &VersionSpan, known: &Finding) -> Result<Share, H::Error> {
         let shares = shares_of(self.history, self.measure, span.scope(self.scope.from_ms, self.scope.until_ms)).await?;
-        Ok(shares.share(&keys_of(known)))
+        Ok(shares.share(&[Key::total(&known.function_label())]))
     }
 
     async fn of_waiting(&self, known: &Finding, waiting: Waiting, newest: &VersionSpan) -> Result<Recheck, H::Error> {
@@ -179,7 +170,7 @@ impl<'a, H: History> Recent<'a, H> {
         let mut levels = Vec::new();
         for (part, shares) in parts.iter().zip(shares_of_all(self.history, self.measure, &parts).await?) {
             let level = process.load(&process.whole, part.from_ms, part.until_ms).per_instance();
-            levels.push(level * shares.share(&keys_of(known)).value);
+            levels.push(level * shares.share(&[Key::total(&known.function_label())]).value);
         }
         levels.sort_by(f64::total_cmp);
         let expected = leak.growth_per_hour * STILL_MS as f64 / HOUR_MS as f64;

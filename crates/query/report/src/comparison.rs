@@ -52,7 +52,7 @@ pub struct Report {
     /// by the size of `change`. Of those that follow, functions that could also be the cause come first, and the others
     /// by the change that it brings. Noise starts with near misses, and goes on by the size of `change`.
     pub rows: Vec<Row>,
-    /// The amounts that add up. They are absent if a side is empty, and from servers up to version 0.3.
+    /// The amounts that add up. They are absent if a side is empty.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub breakdown: Option<Breakdown>,
     /// A second explanation of two runs, which fits as well as `common` and `rows`. It comes with the warning
@@ -88,9 +88,9 @@ impl Report {
     }
 
     /// Gives a cause another kind, because the requests of an endpoint explain it.
-    pub fn excuse(&mut self, cause: &str, kind: RowKind, endpoint: String) {
+    pub fn excuse(&mut self, cause: &str, endpoint: String) {
         if let Some(row) = self.rows.iter_mut().find(|row| row.name == cause) {
-            row.kind = kind;
+            row.kind = RowKind::Traffic;
             row.endpoint = Some(endpoint);
         }
         self.rows.sort_by_key(|row| !row.kind.is_cause());
@@ -98,7 +98,7 @@ impl Report {
             other.rows.retain(|row| row.name != cause);
         }
         if let Some(Breakdown { causes, .. }) = &mut self.breakdown {
-            causes.iter_mut().filter(|one| one.name == cause).for_each(|one| one.kind = kind);
+            causes.iter_mut().filter(|one| one.name == cause).for_each(|one| one.kind = RowKind::Traffic);
             causes.sort_by_key(|one| !one.kind.is_cause());
         }
     }
@@ -245,8 +245,7 @@ pub enum RowKind {
     Follows,
     /// The function changed within noise, or not at all.
     Noise,
-    /// The function changed with the requests of `endpoint`, at about the same cost of each. flamectl up to version 0.6 gets
-    /// `follows` instead.
+    /// The function changed with the requests of `endpoint`, at about the same cost of each.
     Traffic,
 }
 
@@ -262,7 +261,7 @@ impl RowKind {
 }
 
 /// One [function](frames.md) with all its lines. `before`, `after` and `difference` are its measured costs with
-/// callees; a cause has only the stacks that it explains. Servers up to version 0.3 do not send these three.
+/// callees; a cause has only the stacks that it explains.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 #[schemars(rename = "ComparisonRow")]
@@ -298,7 +297,7 @@ pub struct Row {
     /// A `change` up to this size is noise.
     pub noise: f64,
     #[serde(flatten)]
-    pub costs: Option<CostChange>,
+    pub costs: CostChange,
     /// The stacks that contain the function. Recursion counts once.
     pub total: Amounts,
     /// The stacks that end in the function.
@@ -323,10 +322,6 @@ impl Row {
         let Row { name, related, caller, call, folded, callers, callees, .. } = self;
         let of_calls = callers.iter_mut().chain(callees).map(|call| &mut call.name);
         std::iter::once(name).chain(related).chain(caller).chain(call).chain(folded).chain(of_calls)
-    }
-
-    pub fn cost_change(&self) -> CostChange {
-        self.costs.unwrap_or(CostChange::new(self.total.left.cost, self.total.right.cost))
     }
 }
 

@@ -102,7 +102,7 @@ pub struct CostRow {
     pub running_seconds: Option<f64>,
 }
 
-/// Programs of version 0.4 accept `null` as a kind, but no new word.
+/// The API gives an unknown kind as `null`.
 pub(crate) mod unknown_as_null {
     use flamestore_model::frame::CodeKind;
     use schemars::{Schema, SchemaGenerator, json_schema};

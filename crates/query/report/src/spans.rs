@@ -51,9 +51,7 @@ pub struct SpanRow {
 #[serde(rename_all = "camelCase")]
 pub struct SpanName {
     pub name: String,
-    /// Servers up to version 0.3 send none, and add up all services.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub service: Option<String>,
+    pub service: String,
     /// The number of spans that have samples.
     pub spans: usize,
     /// The sum of their values.
@@ -109,8 +107,7 @@ impl SpanReport {
 
 impl SpanName {
     fn includes(&self, row: &SpanRow) -> bool {
-        row.labels.get(SPAN_NAME) == Some(&self.name)
-            && (self.service.is_none() || self.service.as_ref() == row.labels.get(SERVICE_NAME))
+        row.labels.get(SPAN_NAME) == Some(&self.name) && row.labels.get(SERVICE_NAME) == Some(&self.service)
     }
 }
 

@@ -63,7 +63,7 @@ impl Job {
 }
 
 /// Returns the jobs that can run now, most urgent first. Each block is in at most one job. `blocks` must not include
-/// quarantined blocks. Blocks in `rewrite` have deleted profiles. They, and blocks of too new a version, are rewritten alone if no other job
+/// quarantined blocks. Blocks in `rewrite` have deleted profiles. They are rewritten alone if no other job
 /// includes them. The jobs are final only if none of their sources is [brief](Meta::is_brief).
 pub fn plan(blocks: &[Meta], rewrite: &BTreeSet<Ulid>, now_ms: i64, config: &PlanConfig) -> Vec<Job> {
     let mut jobs = Vec::new();
@@ -107,7 +107,7 @@ pub fn plan(blocks: &[Meta], rewrite: &BTreeSet<Ulid>, now_ms: i64, config: &Pla
     let free = || blocks.iter().filter(|block| !taken.contains(&block.ulid));
     // Earlier versions have written blocks of any size. They are split one at a time, the newest first.
     let oversized = free().filter(|block| is_oversized(block, config)).max_by_key(|block| block.max_time_nanos);
-    let needs_rewrite = |block: &&Meta| rewrite.contains(&block.ulid) || block.version > limits.max_version;
+    let needs_rewrite = |block: &&Meta| rewrite.contains(&block.ulid);
     for block in free().filter(needs_rewrite).chain(oversized.filter(|block| !needs_rewrite(block))) {
         // Only blocks of level 1 and higher can replace others.
         jobs.push(Job { level: block.level.max(1), sources: vec![block.clone()], cuts: Vec::new(), limits });
@@ -238,15 +238,6 @@ mod tests {
 
     fn ids(jobs: &[Job]) -> Vec<(u32, Vec<u128>)> {
         jobs.iter().map(|j| (j.level, j.sources.iter().map(|s| s.ulid.0).collect())).collect()
-    }
-
-    #[test]
-    fn a_block_of_too_new_a_version_is_due_at_once() {
-        let blocks = [Meta { version: 2, ..block(1, 3, 0) }];
-        let mut config = config();
-        assert_eq!(next_due(&blocks, 100 * HOUR, &config), None);
-        config.limits.max_version = 1;
-        assert_eq!(next_due(&blocks, 100 * HOUR, &config), Some(100 * HOUR));
     }
 
     #[test]

@@ -61,7 +61,7 @@ impl Compactor {
         }
         large_tenants.insert(tenant.clone());
         let due = self.due_windows(&view.snapshot);
-        if due.is_empty() || !self.is_upgraded() {
+        if due.is_empty() {
             return Ok(());
         }
         let job = block_id(0, &[b"recent summaries"]);

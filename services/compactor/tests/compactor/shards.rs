@@ -141,20 +141,6 @@ fn one_huge_service_is_split_by_time() {
 }
 
 #[test]
-fn a_brief_index_gets_its_details_back_for_a_rollback() {
-    runtime().block_on(async {
-        let mut world = filled(split, true).await;
-        let blocks = detailed(&world).await;
-        assert!(index(&world).await.blocks.iter().all(Meta::is_brief));
-        world.setup.tune = |config| config.brief_index = false;
-        world.crash().await;
-        world.compactor().clean_all().await.unwrap();
-        let snapshot = index(&world).await;
-        assert_eq!((snapshot.version, snapshot.blocks), (1, blocks));
-    });
-}
-
-#[test]
 fn a_brief_block_without_its_meta_makes_answers_partial() {
     runtime().block_on(async {
         let mut world = filled(split, true).await;

@@ -12,10 +12,11 @@ use flamestore_compaction::PlanConfig;
 use flamestore_compactor::{Compactor, CompactorConfig, CompactorMetrics, CompactorParts};
 use flamestore_contract::{Ingester, PushedProfile, Reader};
 use flamestore_engine::{Engine, EngineConfig};
+use flamestore_index::Index;
 use flamestore_limits::{Limits, Overrides};
 use flamestore_model::{
-    Annotation, Fault, LabelQuery, Labels, LabelsWanted, ProfileId, ProfileType, Select, StoredSeries, TenantId,
-    TimeRange, TreeQuery,
+    Annotation, Completeness, Fault, LabelQuery, Labels, LabelsWanted, Missing, ProfileId, ProfileType, Select,
+    StoredSeries, TenantId, TimeRange, TreeQuery,
 };
 use flamestore_objstore::{Bucket, BucketOperation};
 use flamestore_objstore_testing::{Faulty, Verdict};
@@ -414,7 +415,16 @@ impl World {
         for p in points.value.iter().flat_map(|s| &s.points) {
             assert!(found.insert(p.profile_id, p.total).is_none(), "{when}: a profile is returned twice");
         }
-        (found, !points.is_partial())
+        (found, self.is_whole(t, &points.completeness).await)
+    }
+
+    /// Whether an answer lacks nothing but the profiles that were deleted for space.
+    async fn is_whole(&self, t: u8, missing: &Completeness) -> bool {
+        if *missing != Missing::LostBlock.into() {
+            return missing.is_complete();
+        }
+        let view = Index::new(self.bucket.clone(), tenant_of(t), self.clock.clone()).view(1).await.unwrap();
+        view.snapshot.losses.iter().all(|loss| loss.part.is_for_space())
     }
 
     /// Compares query results with the acknowledged profiles.
@@ -431,7 +441,7 @@ impl World {
             let query = all(range);
             let tenant = tenant_of(t);
             let points = self.engine().points(&tenant, &query).await.unwrap();
-            assert!(!points.is_partial(), "{when}");
+            assert!(self.is_whole(t, &points.completeness).await, "{when}");
             let mut found = BTreeMap::new();
             for p in points.value.iter().flat_map(|s| &s.points) {
                 assert!(found.insert(p.profile_id, p.total).is_none(), "{when}: a profile is returned twice");
@@ -461,7 +471,7 @@ impl World {
     }
 }
 
-fn all(range: TimeRange) -> TreeQuery {
+pub(crate) fn all(range: TimeRange) -> TreeQuery {
     let mut select = Select::everything(range);
     select.profile_type = Some(ProfileType::parse(TYPE).unwrap());
     TreeQuery::whole(select)
@@ -559,7 +569,6 @@ pub(crate) fn compactor(
             limits: Default::default(),
         },
         data_dir: dir.path().join("compactor"),
-        brief_index: true,
         concurrency: 2,
         max_time_on_tenant: None,
         disk: None,
@@ -593,7 +602,6 @@ pub(crate) fn compactor(
                 clock.clone(),
                 Arc::new(()),
             ),
-            oldest_protocol: Box::new(|| Some(u32::MAX)),
             name,
             memory: flamestore_memory::Budget::unlimited(),
             disk: setup.disk.clone(),

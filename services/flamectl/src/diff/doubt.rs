@@ -76,7 +76,7 @@ pub(crate) fn of_regression(report: &Report, is_over_limit: impl Fn(f64) -> bool
         if report.rows.iter().any(|row| is_compiler(row) && is_large(row)) {
             return Some(Doubt::Build);
         }
-        let gone = percent(RowKind::Faster, |row| row.costs.is_some_and(|costs| costs.after == 0.0));
+        let gone = percent(RowKind::Faster, |row| row.costs.after == 0.0);
         return (is_fixed_time && is_over_limit(saved) && gone < saved / 2.0).then_some(Doubt::FixedTime);
     }
     let of_program = added - percent(RowKind::Slower, is_compiler);
@@ -95,7 +95,7 @@ pub(crate) fn of_regression(report: &Report, is_over_limit: impl Fn(f64) -> bool
             return Some(Doubt::SetUp);
         }
     }
-    let new = percent(RowKind::Slower, |row| row.costs.is_some_and(|costs| costs.before == 0.0));
+    let new = percent(RowKind::Slower, |row| row.costs.before == 0.0);
     (is_fixed_time && !is_over_limit(new)).then_some(Doubt::FixedTime)
 }
 
@@ -118,7 +118,7 @@ fn has_less_work(report: &Report) -> bool {
 }
 
 fn has_kept_amount(report: &Report, row: &Row) -> bool {
-    let amounts = report.shown(row.cost_change());
+    let amounts = report.shown(row.costs);
     amounts.difference.abs() <= SAME_TOTAL * amounts.before
 }
 

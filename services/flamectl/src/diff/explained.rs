@@ -16,14 +16,9 @@ const MIN_ROWS: usize = 500;
 /// Returns at least the first `limit` rows, or as many as possible if `limit` is 0.
 pub(crate) fn fetch(client: &Client, [left, right]: [&Selection; 2], limit: usize) -> Result<Report, Failure> {
     let limit = if limit == 0 { MAX_ROWS } else { limit.clamp(MIN_ROWS, MAX_ROWS) };
-    let body = json!({"left": left.json(), "right": right.json(), "limit": limit});
-    let mut with_files = body.clone();
-    with_files["left"]["withFiles"] = true.into();
-    match client.post_json(PATH, &with_files) {
-        // A server of version 0.6 refuses the field.
-        Err(failure) if failure.message.contains("withFiles") => client.post_json(PATH, &body),
-        answer => answer,
-    }
+    let mut body = json!({"left": left.json(), "right": right.json(), "limit": limit});
+    body["left"]["withFiles"] = true.into();
+    client.post_json(PATH, &body)
 }
 
 /// Returns the functions that explain a growth, with their changes in percent of the baseline.

@@ -51,7 +51,7 @@ pub(super) fn write(
     let mut rows: Vec<(CostChange, &str, String)> = Vec::new();
     for row in causes {
         let path = Vec::from_iter(row.path().into_iter().map(cell));
-        rows.push((report.shown(row.cost_change()), report.word(row.kind), path.join(" → ")));
+        rows.push((report.shown(row.costs), report.word(row.kind), path.join(" → ")));
     }
     for line in report.lines_after(rows.len()) {
         rows.push((report.shown(line.costs), line.kind, line.words.to_owned()));

@@ -100,7 +100,7 @@ impl Entry {
     fn of(report: &Report, row: &Row, indent: &str, gauge: Gauge) -> Entry {
         let growth = row.growth_per_hour.map(|growth| format!("  (+{} an hour)", gauge.show(growth)));
         Entry {
-            costs: Some(row.cost_change()),
+            costs: Some(row.costs),
             kind: report.word(row.kind),
             text: format!("{indent}{}{}{}", row.path().join(" → "), relation(row), growth.unwrap_or_default()),
             colour: match row.kind {

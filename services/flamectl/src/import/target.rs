@@ -59,7 +59,7 @@ impl Target {
         let connected_nanos = times::now_nanos();
         let Times { tenant, kept_from_nanos, .. } =
             get_times(&queries, "").map_err(|failure| match failure.status == Some(StatusCode::NOT_FOUND) {
-                true => failure.at("an import needs version 0.3, and in a cluster the query-frontend at --query-url"),
+                true => failure.at("an import needs Flamestore, and in a cluster the query-frontend at --query-url"),
                 false => failure,
             })?;
         let end = times::now_nanos() / 1_000_000;

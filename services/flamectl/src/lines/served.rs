@@ -5,7 +5,7 @@ use form_urlencoded::Serializer;
 
 use super::{Build, SourceFile};
 use crate::client::Client;
-use crate::failure::{Exit, Failure};
+use crate::failure::Failure;
 
 /// The result for one file.
 pub(super) enum Served {
@@ -49,8 +49,6 @@ fn ask(client: &Client, function: &str, build: &Build, file: &SourceFile) -> Res
         .append_pair("buildId", build.build_ids.first().map_or("", String::as_str))
         .finish();
     let response = match client.get_stream(&format!("/api/v1/source?{query}")) {
-        // Servers before version 0.4 lack the route.
-        Err(failure) if failure.exit == Exit::Refused => return Ok(Served::Off),
         // The costs are worth showing without the text.
         Err(failure) => {
             return Ok(Served::Absent(Absence { reason: AbsenceReason::Unavailable, message: failure.message }));

@@ -112,11 +112,8 @@ pub(super) fn moved_tag(version: &str, deploys: &[DeployMark]) -> Option<String>
     ))
 }
 
-/// Servers up to 0.4 do not name the container of a deploy.
 fn concerns(deploy: &DeployMark, check: &ServiceCheck) -> bool {
-    deploy.service == check.service
-        && deploy.workload == check.workload
-        && (deploy.container.is_none() || deploy.container == check.container)
+    deploy.service == check.service && deploy.workload == check.workload && deploy.container == check.container
 }
 
 /// Fails if regressions may be missing.

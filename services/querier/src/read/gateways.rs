@@ -10,7 +10,7 @@ use flamestore_contract::{AnswerStream, BlockRef, DeletedProfiles, InstanceShare
 use flamestore_index::hidden;
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, TenantId};
-use flamestore_remote::{Failover, INSTANCE_SHARES_SINCE, STREAMS_SINCE, no_member};
+use flamestore_remote::{Failover, no_member};
 use flamestore_ring::{Ring, Role, key};
 use futures::StreamExt;
 
@@ -61,8 +61,7 @@ pub(super) struct Shares {
 }
 
 impl Sources<'_> {
-    /// Divides the blocks that may have matching profiles. While a store-gateway of an earlier version runs, they are divided
-    /// only by time.
+    /// Divides the blocks that may have matching profiles.
     pub(super) async fn shares(
         &self,
         tenant: &TenantId,
@@ -70,7 +69,6 @@ impl Sources<'_> {
         division: Division,
     ) -> Result<Shares, Fault> {
         let ring = self.shared.cluster.ring(Role::StoreGateway);
-        let division = if ring.members().all(|it| it.protocol >= STREAMS_SINCE) { division } else { Division::Time };
         let may_have =
             |meta: &&Meta| queries.iter().any(|it| it.select().is_none_or(|it| meta.may_have(it, Some(it.range))));
         let blocks: Vec<&Meta> = self.listed.blocks.iter().filter(may_have).collect();
@@ -194,8 +192,7 @@ fn owners_of_instances(
 ) -> Option<Vec<Owner>> {
     let all_rows: u64 = rows.values().sum();
     let (service, most_rows) = rows.into_iter().max_by_key(|(_, rows)| *rows).unwrap_or_default();
-    let can_share = ring.members().all(|member| member.protocol >= INSTANCE_SHARES_SINCE);
-    let count = if can_share && most_rows > all_rows / 2 { (most_rows / ROWS_PER_SHARE).max(1) } else { 1 };
+    let count = if most_rows > all_rows / 2 { (most_rows / ROWS_PER_SHARE).max(1) } else { 1 };
     // Without the names of its services, a block cannot be given to their owners.
     if count == 1 && !blocks.iter().any(|meta| meta.is_brief()) {
         return None;

@@ -1,4 +1,4 @@
-//! Reads the profiles that are in no listed block. If their ingester does not answer, another one stands in for it.
+//! Reads the profiles that are in no listed block. If their ingester does not answer, a failover ingester does.
 
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use flamestore_contract::{
 };
 use flamestore_index::{Writer, part_of};
 use flamestore_model::{Fault, FaultId, Missing, TenantId};
-use flamestore_remote::{Failover, STAND_INS_SINCE, is_unreachable};
+use flamestore_remote::{Failover, is_unreachable};
 use flamestore_ring::{Member, Ring, Role, key};
 
 use super::sources::Sources;
@@ -16,7 +16,7 @@ use super::{Shared, WITHOUT_INDEX};
 
 /// Each one that is asked replays the log, so a slow bucket must not pass a query to all ingesters.
 const MAX_STAND_INS: usize = 3;
-/// The silence after which an ingester without a stand-in is given up, if it has failed lately or sends no heartbeats.
+/// The silence after which an ingester without a failover ingester is given up, if it has failed lately or sends no heartbeats.
 const UNRESPONSIVE_TIMEOUT: Duration = Duration::from_secs(2);
 /// Time in which gossip usually announces a new member.
 const GOSSIP_DELAY: Duration = Duration::from_secs(3);
@@ -33,7 +33,7 @@ impl Reader for Ingesters<'_> {
 
 impl Sources<'_> {
     /// Returns a stream for each writer that may have profiles in the time range of a query. The answers are partial if
-    /// neither that ingester nor a stand-in responds.
+    /// neither that ingester nor a failover ingester responds.
     pub(super) fn ingesters<'a>(&'a self, tenant: &'a TenantId, queries: &'a [Query]) -> Vec<AnswerStream<'a>> {
         let stream = |writer: &'a Writer| {
             produce(move |out| async move {
@@ -108,8 +108,10 @@ impl Sources<'_> {
         if has_listed_part || self.listed.seq == WITHOUT_INDEX {
             return Vec::new();
         }
-        let can_stand_in = |member: &&Member| member.id != writer.ingester && member.protocol >= STAND_INS_SINCE;
-        ring.owners(key(&[&writer.ingester])).filter(can_stand_in).take(MAX_STAND_INS).collect()
+        ring.owners(key(&[&writer.ingester]))
+            .filter(|member| member.id != writer.ingester)
+            .take(MAX_STAND_INS)
+            .collect()
     }
 
     /// A starting ingester enters the index before gossip announces it, so it is awaited while the snapshot is new.

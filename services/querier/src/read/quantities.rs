@@ -15,8 +15,6 @@ use flamestore_contract::{
 };
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, FaultId, Point, SeriesPoints, TenantId};
-use flamestore_remote::AMOUNTS_SINCE;
-use flamestore_ring::Role;
 use futures::{StreamExt, TryStreamExt, stream};
 
 use super::gateways::{Division, Shares};
@@ -85,8 +83,7 @@ impl Sources<'_> {
         // Summing samples costs far more than sending their points, which spread by time and are cached.
         let has_few_points =
             profiles.is_some_and(|profiles| profiles <= (self.usual_bytes(queries) / 4 / size_of::<Point>()) as u64);
-        let has_older = self.shared.cluster.ring(Role::StoreGateway).members().any(|it| it.protocol < AMOUNTS_SINCE);
-        if has_older || (has_few_points && sums.iter().any(|query| query.points.reads_samples())) {
+        if has_few_points && sums.iter().any(|query| query.points.reads_samples()) {
             let all = points_of(self.cluster, tenant, &sums, max_bytes).await?;
             return Ok(self.sum_here(sums, all));
         }

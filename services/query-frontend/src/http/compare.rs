@@ -13,8 +13,6 @@ use flamestore_report::Report;
 use flamestore_rpc::json::{MessageIndex, Schema, Unknown};
 use flamestore_rpc::{Access, HttpRoutes, plain_response, read_body};
 use flamestore_tasks::blocking;
-use http::HeaderMap;
-use http::header::USER_AGENT;
 use prost::Message;
 use serde::Deserialize;
 use serde_json::value::RawValue;
@@ -43,7 +41,6 @@ async fn compare(State(frontend): State<Arc<Frontend>>, request: Request) -> Res
         let caller = frontend.caller(&parts.extensions)?;
         let body = read_body(&parts, body, MAX_BODY_BYTES).await?;
         let (mut request, baseline) = blocking(move || parse(&body)).await??;
-        request.knows_traffic = !is_flamectl_before_traffic(&parts.headers);
         let swapped = baseline == Baseline::Earlier && request.take_earlier_baseline();
         caller.run(request).await.map(|report| Report { swapped, ..report })
     };
@@ -51,13 +48,6 @@ async fn compare(State(frontend): State<Arc<Frontend>>, request: Request) -> Res
         Ok(report) => axum::Json(report).into_response(),
         Err(fault) => plain_response(fault).into_response(),
     }
-}
-
-/// flamectl up to version 0.6 refuses a response with an unknown kind of row.
-fn is_flamectl_before_traffic(headers: &HeaderMap) -> bool {
-    let agent = headers.get(USER_AGENT).and_then(|agent| agent.to_str().ok()).unwrap_or_default();
-    let minor = agent.strip_prefix("flamectl/0.").and_then(|version| version.split('.').next()?.parse::<u32>().ok());
-    minor.is_some_and(|minor| minor <= 6)
 }
 
 #[derive(Deserialize)]

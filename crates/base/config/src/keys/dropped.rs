@@ -1,4 +1,4 @@
-//! Keys of Pyroscope without a counterpart: accepted and ignored, so that existing configuration files work.
+//! Keys without a function here, nearly all of them Pyroscope's: accepted and ignored, so that existing configuration files work.
 
 use crate::key::{Key, KeyKind::*, Subtree};
 
@@ -240,6 +240,8 @@ pub(super) const KEYS: &[Key] = &[
     ),
     Key::no_effect("compactor.compaction_jobs_order", "compactor.compaction-jobs-order", Text, COMPACT),
     Key::no_effect("compactor.compaction_split_by", "compactor.compaction-split-by", Text, COMPACT),
+    Key::no_effect("compactor.block_version", "compactor.block-version", Int, "compaction chooses the block format"),
+    Key::no_effect("compactor.brief_index", "compactor.brief-index", Bool, "a large index is always brief"),
     Key::no_effect("storage.s3.signature_version", "storage.s3.signature-version", Text, HTTP),
     Key::no_effect(
         "",

@@ -8,10 +8,6 @@ use flamestore_limits::HumanDuration;
 use crate::key::{active, ours};
 use crate::setting::{at_least_one, positive, section};
 
-fn known_block_version(version: u64) -> Result<u64, String> {
-    if (1..=2).contains(&version) { Ok(version) } else { Err("must be 1 or 2".into()) }
-}
-
 section! {
     /// The local directory, block size and retention by disk.
     pub struct PyroscopedbSection {
@@ -71,11 +67,6 @@ section! {
         max_memory_bytes: u64 = "auto", ours("compactor.max_memory_bytes", "compactor.max-memory-bytes");
         /// Size above which compacted blocks are split by service. 0 = never.
         max_block_bytes: u64 = "536870912", ours("compactor.max_block_bytes", "compactor.max-block-bytes");
-        /// Lets the index of a large tenant list its blocks without details. Version 0.2 cannot read such an index;
-        /// false converts it back.
-        brief_index: bool = "true", ours("compactor.brief_index", "compactor.brief-index");
-        /// Newest format of compacted blocks, 1 or 2. Version 0.5 cannot read format 2; 1 converts such blocks back.
-        block_version: u64 = "2", ours("compactor.block_version", "compactor.block-version"), known_block_version;
         /// Directory for temporary compaction files, exclusive to one process; empty = compactor in
         /// pyroscopedb.data_path.
         data_dir: PathBuf = "", active("compactor.data_dir", "compactor.data-dir");

@@ -128,8 +128,8 @@ impl FunctionLabels {
         exact.or_else(|| paths.next())
     }
 
-    /// Finds the function under another path: in a build whose folder has replaced that of an earlier tree, or from a process
-    /// of version 0.6, which sends only the name of a file. `folders` are those of its tree.
+    /// Finds the function under another path: in a build whose folder has replaced that of an earlier tree, or in a source
+    /// that has only the name of a file, such as a summary. `folders` are those of its tree.
     fn path_of_same(&self, function: &FunctionInFile<'_>, folders: &HashSet<&str>) -> Option<&str> {
         let path = function.path();
         let namesakes = self.by_name.get(function.name)?;

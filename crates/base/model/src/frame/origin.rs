@@ -41,7 +41,7 @@ impl CodeKind {
         }
     }
 
-    /// Summaries have no word for an unknown kind, because version 0.4 could not read it.
+    /// The format of summaries has no word for an unknown kind. The library tells it when the summary is read.
     pub fn stored_words(self) -> &'static str {
         if self == Unknown { Own.words() } else { self.words() }
     }

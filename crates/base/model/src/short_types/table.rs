@@ -44,7 +44,7 @@ const SHORT_TYPES: &[ShortType] = &[
     short("off_cpu", "off_cpu:off_cpu:nanoseconds::", &[&OFF_CPU_TIME]),
 ];
 
-/// The words for rarer types, and the other type names of older servers.
+/// The words for rarer types, and the other type names of Pyroscope before 1.0.
 const FURTHER_TYPES: &[ShortType] = &[
     short("mutex_count", "mutex:contentions:count:contentions:count", &[&MUTEX_COUNT, &DELAY_COUNT]),
     short("mutex_duration", "mutex:delay:nanoseconds:contentions:count", &[&MUTEX_TIME, &DELAY]),

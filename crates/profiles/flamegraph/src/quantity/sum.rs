@@ -60,7 +60,7 @@ struct ServiceGaps {
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 struct Profilers {
     ebpf: Vec<NanosRange>,
-    /// The next two together. Version 0.5 does not tell them apart.
+    /// The next two together.
     #[serde(rename = "others")]
     not_ebpf: Vec<NanosRange>,
     #[serde(default)]

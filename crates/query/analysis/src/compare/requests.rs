@@ -95,8 +95,7 @@ impl Session {
         let mut remaining = Vec::from_iter(causes);
         for (cause, endpoint) in causes.iter().zip(unless_refused("endpoints of the causes", endpoints)?) {
             if let Some(endpoint) = endpoint {
-                let kind = if request.knows_traffic { RowKind::Traffic } else { RowKind::Follows };
-                report.excuse(&cause.name, kind, endpoint);
+                report.excuse(&cause.name, endpoint);
                 remaining.retain(|other| other.name != cause.name);
             }
         }

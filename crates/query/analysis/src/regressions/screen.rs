@@ -68,7 +68,7 @@ pub struct AnalyseRequest {
     pub subject: Subject,
     pub from_ms: i64,
     pub until_ms: i64,
-    /// Version 0.5 does not send it, and would raise alerts for notices.
+    /// Always true. Without it, a querier of version 0.7 leaves notices out.
     #[serde(default)]
     pub with_notices: bool,
 }
@@ -87,8 +87,7 @@ pub struct Candidate {
 pub struct RecheckRequest {
     pub subject: Subject,
     pub detected: Finding,
-    /// The label that has the versions of `detected`. Version 0.4 does not send it.
-    #[serde(default)]
+    /// The label that has the versions of `detected`.
     pub version_label: Option<String>,
     pub until_ms: i64,
 }
@@ -174,19 +173,16 @@ impl Session {
     }
 
     pub(crate) async fn analyse(&self, request: AnalyseRequest) -> Result<Vec<Candidate>, Fault> {
-        let AnalyseRequest { subject, from_ms, until_ms, with_notices } = request;
+        let AnalyseRequest { subject, from_ms, until_ms, .. } = request;
         let history =
             self.history(&subject, &RegressionRequest::everything(from_ms, until_ms), BASELINE_MS, None).await?;
         let rebuilds = history.rebuilds(from_ms, until_ms).await?;
         let Described { mut found, notices_error, .. } =
             history.regressions(rebuilds.as_ref(), from_ms, until_ms).await?;
         // A failed analysis is repeated. That must not delay a finding.
-        if let Some(fault) =
-            notices_error.filter(|fault| with_notices && found.is_empty() && fault.kind != Kind::Invalid)
-        {
+        if let Some(fault) = notices_error.filter(|fault| found.is_empty() && fault.kind != Kind::Invalid) {
             return Err(fault);
         }
-        found.retain(|(_, one)| with_notices || !one.is_notice);
         // A notice must not hide an open regression of its function.
         found.sort_by_key(|(detected, one)| (one.is_notice || one.ended_ms.is_some(), Reverse(detected.since_ms)));
         let mut candidates: Vec<Candidate> = Vec::new();

@@ -29,7 +29,7 @@ fn each_row_subtracts_and_the_causes_and_the_load_add_up_to_the_whole() {
         let is_close = |a: f64, b: f64| (a - b).abs() <= 1e-9 * whole.left.cost;
 
         for row in &rows {
-            let CostChange { before, after, difference } = row.costs.unwrap();
+            let CostChange { before, after, difference } = row.costs;
             assert!(is_close(after - before, difference) && before >= 0.0 && after >= 0.0, "case {case}: {row:?}");
             assert!(row.kind != RowKind::Faster || difference < 0.0, "case {case}: {row:?}");
             assert!(row.kind.is_cause() || (before, after) == (row.total.left.cost, row.total.right.cost));
@@ -45,13 +45,7 @@ fn each_row_subtracts_and_the_causes_and_the_load_add_up_to_the_whole() {
             let change = comparison.change.unwrap() * whole.left.cost;
             assert!(is_close(parts().map(|part| part.difference).sum(), change), "case {case}");
             let causes = rows.iter().filter(|row| row.kind.is_cause()).take(limit);
-            assert!(
-                breakdown
-                    .causes
-                    .iter()
-                    .map(|it| (&it.name, it.costs))
-                    .eq(causes.map(|it| (&it.name, it.costs.unwrap())))
-            );
+            assert!(breakdown.causes.iter().map(|it| (&it.name, it.costs)).eq(causes.map(|it| (&it.name, it.costs))));
 
             // The rest is measured, and no remainder that hides causes which overlap.
             let CostChange { before, after, .. } = breakdown.rest;

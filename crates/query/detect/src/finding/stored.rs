@@ -31,7 +31,6 @@ pub(super) struct StoredFinding {
     waiting: Option<Waiting>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     call: Option<String>,
-    /// Version 0.6 ignores it, and takes a finding about all requests for one about a canary.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     requests: Option<TrafficChange>,
     affected_instances: u32,

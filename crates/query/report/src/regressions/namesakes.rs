@@ -1,6 +1,6 @@
 //! Keeps the findings of functions with one name apart.
 //!
-//! An id and an alert have the bare name, as in version 0.6. Only a finding whose id a namesake has taken gets its label instead.
+//! An id and an alert have the bare name. Only a finding whose id a namesake has taken gets its label instead.
 
 use super::Regression;
 use crate::wording::id;
