@@ -37,8 +37,8 @@ cargo xtask test [names]  run the tests that need only Rust, a C compiler and ma
 cargo xtask conformance [flags]
                           compare the answers of one process and of a cluster with recorded answers of Pyroscope
                           (requires Python; --only REGEX, --show ID; --help lists all flags)
-cargo xtask upgrade-test REV
-                          build a git revision, and move a cluster under load to it and back
+cargo xtask upgrade-test [REV]
+                          build the previous release, or a git revision, and move a cluster under load to it and back
 cargo xtask check         check format, dependencies, features, rust-version, type names, docs/WALK.md, lints and
                           docs/reference (--no-clippy leaves out the lints, which .ci/run has in its build)
 cargo xtask references    generate docs/reference, and the layers in docs/ARCHITECTURE.md
@@ -65,13 +65,14 @@ fn main() -> ExitCode {
         ["test", args @ ..] => test_run::run(args),
         ["set-up-nextest"] => test_run::set_up_nextest(),
         ["conformance", flags @ ..] => conformance::run(flags),
-        ["upgrade-test", revision] => upgrade::test(revision),
+        ["upgrade-test"] => upgrade::test(None),
+        ["upgrade-test", revision] => upgrade::test(Some(revision)),
         ["check"] => check(Clippy::Run),
         ["check", "--no-clippy"] => check(Clippy::Skip),
         ["references"] => references::write(),
         ["bench", args @ ..] => bench::run(args),
-        ["microbench"] => cargo(&["bench", "--workspace", "--benches"]),
-        ["microbench", name] => cargo(&["bench", "--package", &format!("flamestore-{name}")]),
+        ["microbench"] => cargo(&["bench", "--workspace", "--bench", "*"]),
+        ["microbench", name] => cargo(&["bench", "--package", &format!("flamestore-{name}"), "--bench", "*"]),
         ["fuzz"] => fuzz::run(600),
         ["fuzz", seconds] => match seconds.parse() {
             Ok(seconds) => fuzz::run(seconds),

@@ -1,4 +1,5 @@
-//! `cargo xtask upgrade-test REV`: runs a cluster under load while it changes between this checkout and a revision.
+//! `cargo xtask upgrade-test [REV]`: runs a cluster under load while it changes between this checkout and a revision,
+//! by default the previous release.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -9,7 +10,11 @@ use crate::test_run;
 
 const TEST: &str = "cluster::faults::every_profile_counts_once_during_upgrades_and_faults";
 
-pub(crate) fn test(revision: &str) -> Result<(), Failure> {
+pub(crate) fn test(revision: Option<&str>) -> Result<(), Failure> {
+    let revision = match revision {
+        Some(revision) => revision.to_owned(),
+        None => previous_release()?,
+    };
     let commit = git(&["rev-parse", "--verify", "--end-of-options", &format!("{revision}^{{commit}}")])?;
     if git(&["diff", "--name-only", &commit, "--"])?.is_empty() {
         return Err(Failure(format!("{revision} has the same files as this checkout: there is nothing to upgrade")));
@@ -18,6 +23,25 @@ pub(crate) fn test(revision: &str) -> Result<(), Failure> {
     let other = build(&commit)?;
     eprintln!("xtask: running {TEST} with {}", other.display());
     test_run::run_one(&suite, TEST, &[("FLAMESTORE_OTHER_RELEASE", &other.to_string_lossy())])
+}
+
+/// Returns the last commit of the previous release. The commit after a release sets the next version, so no tag is needed.
+fn previous_release() -> Result<String, Failure> {
+    let own = minor_release(env!("CARGO_PKG_VERSION"));
+    let changes = git(&["log", "--first-parent", "--format=%P", "-G^version = ", "--", "Cargo.toml"])?;
+    for parent in changes.lines().filter_map(|parents| parents.split_whitespace().next()) {
+        let manifest = git(&["show", &format!("{parent}:Cargo.toml")])?;
+        let version = manifest.lines().find_map(|line| line.strip_prefix("version = ")).map(|it| it.trim_matches('"'));
+        if version.is_some_and(|version| !version.ends_with("-dev") && minor_release(version) != own) {
+            return Ok(parent.to_owned());
+        }
+    }
+    Err(Failure("the history has no previous release: run git fetch --unshallow, or name a revision".into()))
+}
+
+/// Returns `0.7` for `0.7.1`.
+fn minor_release(version: &str) -> &str {
+    version.rsplit_once('.').map_or(version, |(minor, _)| minor)
 }
 
 fn git(args: &[&str]) -> Result<String, Failure> {
@@ -38,7 +62,6 @@ fn build(commit: &str) -> Result<PathBuf, Failure> {
     finish(command("git").args(["archive", commit, "--output"]).arg(&archive))?;
     finish(command("tar").arg("-xf").arg(&archive).current_dir(&source))?;
     // Cargo gives the packages of both revisions the same file names, so they cannot share a target directory.
-    // It uses the copies only if the revision has the same features and profile, which those up to 0.3.0 have not.
     dependency_cache::copy(&target_dir().join("debug"), &target.join("debug"))?;
     let mut cargo = cargo_command();
     cargo.args(["build", "--locked", "--package", "flamestore"]);
