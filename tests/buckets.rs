@@ -2,5 +2,6 @@
 
 mod behind_the_server;
 mod on_files;
+mod private_folders;
 mod promises;
 mod refused;

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use flamestore_memory::Budget;
 use flamestore_model::{Fault, Kind};
+use flamestore_objstore::create_private_dir;
 use flamestore_recovery::{CopyHeader, LogFolder};
 use flamestore_tasks::blocking;
 use flamestore_wal::Segment;
@@ -54,7 +55,7 @@ pub(crate) async fn download(
         });
         match saved.await? {
             Err(fault) if fault.kind == Kind::Corrupt => {
-                tracing::error!(%fault, number, "acknowledged profiles in the copy of a log cannot be read back");
+                tracing::error!(%fault, number, "acknowledged profiles in a WAL archive cannot be read back");
                 Ok(Downloaded::Damaged)
             }
             saved => saved,
@@ -86,7 +87,7 @@ pub(crate) struct TemporaryFolder(pub(crate) PathBuf);
 impl TemporaryFolder {
     pub(crate) fn create(path: PathBuf) -> Result<Self, Fault> {
         small_file::existing(&path, std::fs::remove_dir_all(&path))?;
-        std::fs::create_dir_all(&path).map_err(|e| small_file::failed(&path, e))?;
+        create_private_dir(&path).map_err(|e| small_file::failed(&path, e))?;
         Ok(TemporaryFolder(path))
     }
 

@@ -6,6 +6,7 @@
 use std::path::Path;
 
 use flamestore_model::Fault;
+use flamestore_objstore::create_private_dir;
 use flamestore_recovery::{CopyHeader, LogFolder, WriterRecord};
 use flamestore_tasks::blocking;
 use flamestore_wal::{Recovered, Wal};
@@ -93,7 +94,11 @@ impl Engine {
         let parts = self.parts.clone();
         let disk = self.recovery.disk.clone();
         let dir = parts.config.data_dir.join(LOG_FOLDER);
-        blocking(move || Wal::open_on(disk, &dir, parts.config.wal, parts.clock, parts.rng, parts.wal_observer)).await?
+        let open = move || {
+            create_private_dir(&dir).map_err(|e| small_file::failed(&dir, e))?;
+            Wal::open_on(disk, &dir, parts.config.wal, parts.clock, parts.rng, parts.wal_observer)
+        };
+        blocking(open).await?
     }
 
     /// Leaves the name to another process that uses it too. The next start takes a new name, and stores the profiles of

@@ -5,6 +5,7 @@ use std::path::Path;
 
 use flamestore_clock::Rng;
 use flamestore_model::{Fault, ProfileId};
+use flamestore_objstore::create_private_dir;
 
 use crate::small_file;
 
@@ -34,7 +35,7 @@ pub fn load_or_make(dir: &Path, rng: &dyn Rng, process: &str) -> Result<String, 
                 "" => random,
                 process => format!("{}-{}", sanitized(process), &random[random.len() - RANDOM_DIGITS..]),
             };
-            let written = std::fs::create_dir_all(dir).map_err(failed);
+            let written = create_private_dir(dir).map_err(failed);
             written.and_then(|()| small_file::replace(dir, FILE, name.as_bytes())).map_err(|mut fault| {
                 let advice = "check its owner and the disk, or choose another with -pyroscopedb.data-path";
                 fault.message = format!("cannot write to the data folder {}: {advice}", dir.display()).into();

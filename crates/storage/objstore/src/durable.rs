@@ -4,6 +4,8 @@ use std::fs::File;
 use std::io;
 use std::path::Path;
 
+use crate::create_private_dir;
+
 /// Syncs `file` and all its parent directories up to and including `root`.
 ///
 /// The store syncs only what it has created itself. This adds directories that a concurrent put has created, and
@@ -21,9 +23,9 @@ pub(crate) fn sync_up_to(root: &Path, file: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// Creates a directory and its parents, and syncs it and its parent.
+/// Creates a private directory and its parents, and syncs it and its parent.
 pub(crate) fn make_dir(dir: &Path) -> io::Result<()> {
-    std::fs::create_dir_all(dir)?;
+    create_private_dir(dir)?;
     sync_dir(dir)?;
     match dir.parent() {
         Some(parent) if !parent.as_os_str().is_empty() => sync_dir(parent).map(drop),

@@ -13,6 +13,7 @@ mod durable;
 mod endpoint;
 mod hedge;
 mod outage;
+mod private_dir;
 mod ranges;
 mod refusal;
 mod request_slots;
@@ -33,4 +34,5 @@ pub use bucket::{Bucket, LOCAL_GAP_BYTES, MAX_PARALLEL_RANGES, Object, PART_BYTE
 pub use disk_cache::{DiskCache, Immutable, Sound};
 pub use environment::Environment;
 pub use observe::{BucketCall, BucketObserver, BucketOperation};
+pub use private_dir::create_private_dir;
 pub use refusal::{is_disk_full, is_read_only};

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use super::Id;
+use crate::create_private_dir;
 
 /// The folder name for this layout. A different layout must use another name.
 const LAYOUT: &str = "pages-v1";
@@ -21,7 +22,7 @@ impl Folder {
     pub(super) fn open(dir: &Path) -> io::Result<Self> {
         let dir = dir.join(LAYOUT);
         let new = dir.join(NEW);
-        fs::create_dir_all(&new)?;
+        create_private_dir(&new)?;
         for half_written in fs::read_dir(&new)? {
             fs::remove_file(half_written?.path())?;
         }
@@ -67,7 +68,7 @@ impl Folder {
         let path = self.path(id);
         let written = fs::write(&new, bytes).and_then(|()| match fs::rename(&new, &path) {
             Err(e) if e.kind() == io::ErrorKind::NotFound => {
-                fs::create_dir_all(path.parent().unwrap_or(&self.dir))?;
+                create_private_dir(path.parent().unwrap_or(&self.dir))?;
                 fs::rename(&new, &path)
             }
             renamed => renamed,
