@@ -84,6 +84,25 @@ fn another_server_finds_profiles_in_gcs() {
 }
 
 #[test]
+fn with_default_settings_acknowledged_profiles_survive_a_lost_disk() {
+    let store = Emulator::start(StoreFaults::default());
+    let flags = store.flags();
+    let flags: Vec<&str> = flags.iter().map(String::as_str).collect();
+    let now = SystemClock::default().now_nanos() / 1_000_000_000;
+    let mut lost = Server::start(&flags);
+    for _ in 0..20 {
+        assert_eq!(lost.client().push_folded("shop", now - 60, "main 1\n").expect("an answer").0, 200);
+    }
+    // On a starved machine, an upload can be late.
+    let metrics = lost.client().get("/metrics").expect("the metrics");
+    let from_disk = metrics.lines().find_map(|line| line.strip_prefix("flamestore_wal_acknowledged_from_disk_total "));
+    let from_disk: i64 = from_disk.expect("the counter").parse().expect("a number");
+    lost.kill();
+    let found = Server::start(&flags).client().cpu("{}", now - 600, now + 60).total / 10_000_000;
+    assert!(from_disk < 20 && (20 - from_disk..=20).contains(&found), "{found} found, {from_disk} from the disk");
+}
+
+#[test]
 fn the_server_warns_if_the_copy_of_the_log_is_billed_after_its_deletion() {
     let store = Emulator::start(StoreFaults { keeps_deleted: true, ..StoreFaults::default() });
     let flags = store.flags();

@@ -5,6 +5,8 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use flamestore_config::Config;
+use flamestore_config::sections::Backend;
 use flamestore_engine::{CopyMode, EngineConfig, OtherIngesters, Recovery};
 use flamestore_objstore::Bucket;
 use flamestore_recovery::WriterRecord;
@@ -18,6 +20,13 @@ const MEMORY_PER_HEAD_BYTES: usize = 2;
 const MAX_REPLAY_BYTES: u64 = 3 << 30;
 /// Bytes of the memory budget for which one recent profile id is kept. An id takes 20 to 40 bytes beside the budget.
 const BUDGET_BYTES_PER_ID: usize = 384;
+/// Default times between two uploads of the WAL archive, if pushes wait for them and if not.
+const WAITING_INTERVAL: Duration = Duration::from_millis(500);
+const ASYNC_INTERVAL: Duration = Duration::from_secs(1);
+/// With `auto`, a push waits at most this long for the bucket. SDKs give up after 10 s or more.
+const MAX_ARCHIVE_LAG: Duration = Duration::from_secs(2);
+/// With `auto`, this many pushes in a row get an upload at once. They cost half a cent on S3.
+const BURST_UPLOADS: u32 = 1000;
 
 pub(crate) fn engine(context: &Context, bucket: &Bucket) -> EngineConfig {
     let Context { config, memory, .. } = context;
@@ -52,7 +61,7 @@ pub(crate) fn engine(context: &Context, bucket: &Bucket) -> EngineConfig {
     }
 }
 
-fn shares_disk_with_bucket(context: &Context, bucket: &Bucket) -> bool {
+pub(crate) fn shares_disk_with_bucket(context: &Context, bucket: &Bucket) -> bool {
     let config = &context.config;
     !bucket.is_remote() && device_of(&config.storage.filesystem_dir) == device_of(&config.pyroscopedb.data_path)
 }
@@ -67,21 +76,15 @@ pub(crate) fn max_recent_ids(context: &Context) -> usize {
 }
 
 pub(crate) fn recovery(context: &Context, bucket: &Bucket, others: Arc<dyn OtherIngesters>) -> Recovery {
-    let (ingester, data_path, me) = (&context.config.ingester, &context.config.pyroscopedb.data_path, context.me());
-    let mode = match ingester.log_copy.as_str() {
-        "none" => CopyMode::None,
-        "async" => CopyMode::Async,
-        "sync" => CopyMode::Sync,
-        _ if ingester.replication_factor > 1 => CopyMode::Sync,
-        _ if bucket.is_remote() => CopyMode::Async,
-        // Without a copy, nothing would tell its replacement of the lost profiles.
-        _ if context.is_standalone && !shares_disk_with_bucket(context, bucket) => CopyMode::Async,
-        _ => CopyMode::None,
-    };
-    let copy_interval = match ingester.log_copy_interval {
-        Duration::ZERO if mode == CopyMode::Sync => Duration::from_millis(500),
-        Duration::ZERO => Duration::from_secs(1),
-        interval => interval,
+    let data_path = &context.config.pyroscopedb.data_path;
+    let me = context.me();
+    let is_single_on_other_disk = context.is_standalone && !shares_disk_with_bucket(context, bucket);
+    let mode = copy_mode(&context.config, is_single_on_other_disk);
+    let copy_interval = match (context.config.ingester.log_copy_interval, mode) {
+        (Duration::ZERO, CopyMode::Sync) => WAITING_INTERVAL,
+        (Duration::ZERO, CopyMode::SyncWithFallback { max_lag, .. }) => WAITING_INTERVAL.min(max_lag / 2),
+        (Duration::ZERO, _) => ASYNC_INTERVAL,
+        (interval, _) => interval,
     };
     let process = WriterRecord {
         name: me.id,
@@ -102,5 +105,63 @@ pub(crate) fn recovery(context: &Context, bucket: &Bucket, others: Arc<dyn Other
         process,
         others,
         disk: context.shared::<Arc<dyn LogDisk>>(|| Arc::new(SystemDisk)),
+    }
+}
+
+fn copy_mode(config: &Config, is_single_on_other_disk: bool) -> CopyMode {
+    match config.ingester.log_copy.as_str() {
+        "none" => CopyMode::None,
+        "async" => CopyMode::Async,
+        "sync" => CopyMode::Sync,
+        _ if config.ingester.replication_factor > 1 => CopyMode::Sync,
+        _ if config.storage.backend != Backend::Filesystem => mode_for_object_store(config),
+        // Without a copy, nothing would tell its replacement of the lost profiles.
+        _ if is_single_on_other_disk => CopyMode::Async,
+        _ => CopyMode::None,
+    }
+}
+
+fn mode_for_object_store(config: &Config) -> CopyMode {
+    // After half of this timeout, a push is overdue and is not acknowledged.
+    let max_lag = MAX_ARCHIVE_LAG.min(config.distributor.push_timeout * 2 / 5);
+    match config.ingester.log_copy_interval {
+        Duration::ZERO => CopyMode::SyncWithFallback { max_lag, burst_uploads: BURST_UPLOADS },
+        interval if interval <= max_lag / 2 => CopyMode::SyncWithFallback { max_lag, burst_uploads: 0 },
+        // A push cannot wait for an upload that is so rare.
+        _ => CopyMode::Async,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use flamestore_config::{LoadContext, Loaded, load};
+
+    use super::*;
+
+    fn mode_with_s3(flag: &str) -> CopyMode {
+        let flags = ["-storage.backend=s3", "-storage.s3.bucket-name=profiles", flag].map(String::from);
+        let Loaded::Run(config) = load(&flags, &LoadContext::of_process("")).unwrap() else { panic!("{flag}") };
+        copy_mode(&config, false)
+    }
+
+    #[test]
+    fn with_an_object_store_pushes_wait_unless_a_setting_says_otherwise() {
+        let waits = |max_lag_ms, burst_uploads| CopyMode::SyncWithFallback {
+            max_lag: Duration::from_millis(max_lag_ms),
+            burst_uploads,
+        };
+        for (flag, mode) in [
+            ("-ingester.log-copy=auto", waits(2000, BURST_UPLOADS)),
+            ("-distributor.push.timeout=1s", waits(400, BURST_UPLOADS)),
+            ("-distributor.push.timeout=1m", waits(2000, BURST_UPLOADS)),
+            ("-ingester.log-copy-interval=1s", waits(2000, 0)),
+            ("-ingester.log-copy-interval=10s", CopyMode::Async),
+            ("-distributor.replication-factor=3", CopyMode::Sync),
+            ("-ingester.log-copy=sync", CopyMode::Sync),
+            ("-ingester.log-copy=async", CopyMode::Async),
+            ("-ingester.log-copy=none", CopyMode::None),
+        ] {
+            assert_eq!(mode_with_s3(flag), mode, "{flag}");
+        }
     }
 }

@@ -81,11 +81,13 @@ metrics! {
         absent_blocks: Gauge = "flamestore_wal_replay_absent_blocks";
         /// Duration of the last replay.
         replay_duration_seconds: GaugeF64 = "flamestore_wal_replay_duration_seconds";
-        /// Age of the oldest record that is not in the copy of the write-ahead log in the bucket.
+        /// Age of the oldest record of the write-ahead log that is not in the WAL archive.
         copy_lag_seconds: GaugeF64 = "flamestore_wal_copy_lag_seconds";
-        /// Logs of other ingesters that were restored from their copy.
+        /// Pushes that were acknowledged from the disk with `ingester.log_copy: auto`, because the WAL archive was late.
+        acknowledged_from_disk_total: Counter = "flamestore_wal_acknowledged_from_disk_total";
+        /// WAL archives of other ingesters that this one has taken over.
         takeovers_total: Counter = "flamestore_wal_takeovers_total";
-        /// Reads that this ingester got for another one, which did not answer.
+        /// Reads that this ingester got as the failover ingester of another one.
         stand_in_reads_total: Counter = "flamestore_wal_stand_in_reads_total";
         /// Retried profiles that another ingester has stored too. Queries count them twice until a compactor has merged
         /// the copies. Both ingesters can report the same profile.
@@ -164,6 +166,10 @@ impl EngineObserver for Recorder {
 
     fn log_damaged(&self) {
         self.loss.lost_total.inc();
+    }
+
+    fn acknowledged_from_disk(&self) {
+        self.wal.acknowledged_from_disk_total.inc();
     }
 
     fn cut(&self, reason: CutReason) {

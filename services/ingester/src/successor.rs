@@ -15,7 +15,6 @@ use flamestore_model::Fault;
 use flamestore_model::time_text::rfc3339;
 use flamestore_objstore::Bucket;
 use flamestore_recovery::{LogFolder, LogWatch, WriterRecord, life_interval};
-use flamestore_remote::LOSSES_SINCE;
 use flamestore_ring::{Member, Role, key};
 use flamestore_server::{Context, LossMetrics};
 
@@ -68,7 +67,7 @@ impl Successor {
         let of_cluster = writers.iter().filter(|writer| writer.has_copy && !writer.is_standalone);
         let mut logs = Vec::from_iter(of_cluster.map(|writer| (writer, LogWatch::new(config.ring.heartbeat_timeout))));
         if !logs.is_empty() {
-            tracing::info!("the bucket has logs of a cluster: waiting to see whether its ingesters still run");
+            tracing::info!("the bucket has WAL archives of a cluster: waiting to see whether its ingesters still run");
         }
         loop {
             for (writer, log) in &mut logs {
@@ -146,7 +145,7 @@ impl Successor {
                     Ok(false) => recorded.iter_mut().for_each(|recorded| recorded.retain(|other| *other != name)),
                     Err(fault) => {
                         candidate.log.interrupt();
-                        tracing::warn!(ingester = name, %fault, "cannot take over a silent ingester, or read its log; will retry");
+                        tracing::warn!(ingester = name, %fault, "cannot take over a silent ingester, or read its WAL archive; will retry");
                     }
                 }
             }
@@ -203,10 +202,10 @@ impl Successor {
         Ok(false)
     }
 
-    /// Removes an ingester without a record, which was killed after its last flush. Version 0.1 has no records.
+    /// Removes an ingester without a record, which was killed after its last flush.
     async fn forget_if_unhealthy(&self, name: &str) {
         let Context { cluster, config, .. } = &*self.context;
-        let is_gone = cluster.member(name).is_some_and(|member| member.protocol > 0 && !cluster.is_healthy(&member));
+        let is_gone = cluster.member(name).is_some_and(|member| !cluster.is_healthy(&member));
         if is_gone && config.ring.unregister_on_shutdown {
             tracing::info!(ingester = name, "removed an ingester that has flushed everything and sends no heartbeats");
             cluster.gossip().forget(name).await;
@@ -228,12 +227,15 @@ impl Successor {
         if writer.has_copy {
             metrics.get::<WalMetrics>().takeovers_total.inc();
             let seconds = clock.since(started).as_secs_f64();
-            tracing::info!(ingester = writer.name, profiles, seconds, "took over the log of an ingester from its copy");
+            tracing::info!(
+                ingester = writer.name,
+                profiles,
+                seconds,
+                "took over the log of an ingester from its WAL archive"
+            );
             if !has_whole_copy {
-                // The indexes record the possible loss until the disk returns, but older members drop that.
-                if cluster.members().iter().all(|member| member.protocol >= LOSSES_SINCE) {
-                    metrics.get::<LossMetrics>().async_takeovers_total.inc();
-                }
+                // The indexes record the possible loss until the disk returns.
+                metrics.get::<LossMetrics>().async_takeovers_total.inc();
                 metrics.get::<LossMetrics>().lost_total.inc();
                 let (from, until) =
                     (rfc3339(copied_until_ms.unwrap_or(writer.session as i64)), rfc3339(clock.now_millis()));
@@ -241,8 +243,8 @@ impl Successor {
                     ingester = writer.name,
                     from,
                     until,
-                    "the copy of a log was async: profiles that the ingester has acknowledged in this time are lost unless its \
-                     disk returns"
+                    "the WAL archive may lack profiles that the ingester has acknowledged in this time: they are lost unless \
+                     its disk returns"
                 );
             }
         } else {

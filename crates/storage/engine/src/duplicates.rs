@@ -107,7 +107,9 @@ impl LivePush<'_> {
     /// Waits until logged profiles may be acknowledged. Returns those that another ingester has stored meanwhile.
     pub(crate) async fn settle(&self, profiles: &[&PushedProfile]) -> Result<Vec<ProfileId>, Fault> {
         let store = self.claim.store;
-        let mut durable = std::pin::pin!(store.until_durable(store.wal.tail().synced_lsn()));
+        let lsn = store.wal.tail().synced_lsn();
+        let is_import = profiles.iter().all(|profile| profile.is_imported);
+        let mut durable = std::pin::pin!(store.until_durable(lsn, is_import));
         let is_overdue = match tokio::time::timeout(store.max_push_delay(), &mut durable).await {
             Ok(waited) => waited.map(|()| false)?,
             Err(_) => {
@@ -116,6 +118,9 @@ impl LivePush<'_> {
                 durable.await.map(|()| true)?
             }
         };
+        if !is_import && let Some(copier) = &store.copier {
+            copier.note_acknowledgement(lsn);
+        }
         let late_before_nanos = store.clock.now_nanos() - store.max_push_delay().as_nanos() as i64;
         let late = profiles.iter().filter(|profile| is_overdue || profile.received_nanos < late_before_nanos);
         let ids: Vec<ProfileId> = late.map(|profile| profile.profile_id).filter(|id| id.series().is_some()).collect();
@@ -218,16 +223,16 @@ impl Store {
         self.config.max_push_wait / 2
     }
 
-    async fn until_durable(&self, lsn: u64) -> Result<(), Fault> {
+    async fn until_durable(&self, lsn: u64, is_import: bool) -> Result<(), Fault> {
         match &self.copier {
-            Some(copier) => copier.until_durable(lsn).await,
+            Some(copier) => copier.until_durable(lsn, is_import).await,
             None => Ok(()),
         }
     }
 
     /// Returns whether all stored profiles may be acknowledged.
     async fn is_durable_within(&self, max_wait: Duration) -> bool {
-        let durable = self.until_durable(self.replayed_lsn.load(Ordering::Relaxed));
+        let durable = self.until_durable(self.replayed_lsn.load(Ordering::Relaxed), false);
         matches!(tokio::time::timeout(max_wait, durable).await, Ok(Ok(())))
     }
 

@@ -200,7 +200,7 @@ impl Engine {
         self.store().is_some_and(|store| store.copier.as_ref().is_some_and(|copier| copier.is_failing()))
     }
 
-    /// Returns the last LSN while an `async` copy has the whole log. The caller must tell the cluster, and ask again within a second.
+    /// Returns the last LSN while a copy that may lag has the whole log. The caller must tell the cluster, and ask again within a second.
     pub fn claim_copied_lsn(&self) -> Option<u64> {
         self.store()?.copier.as_ref()?.claim()
     }

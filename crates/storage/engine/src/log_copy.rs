@@ -3,6 +3,8 @@
 //! An epoch is flushed only when all its records are copied. So the block of an epoch has the same profiles, whether
 //! this store or a successor writes it. Only retries that another ingester has stored too may differ.
 
+mod allowance;
+
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -20,7 +22,9 @@ use tokio::sync::{Notify, watch};
 
 use crate::cuts::Cuts;
 use crate::engine::EngineParts;
+use crate::observe::EngineObserver;
 use crate::recovery::{CopyMode, OtherIngesters, Recovery};
+use allowance::UploadAllowance;
 
 /// Maximum size of an object, as a share of the memory for heads and absolutely.
 const OBJECT_SHARE: usize = 16;
@@ -67,6 +71,12 @@ pub(crate) struct LogCopier {
     last_number: AtomicU64,
     /// All records up to this LSN are in the bucket.
     copied_lsn: watch::Sender<u64>,
+    /// The highest LSN for which a push has waited with [`CopyMode::SyncWithFallback`].
+    awaited_lsn: watch::Sender<u64>,
+    allowance: Mutex<UploadAllowance>,
+    /// The last push was acknowledged before its upload, although it should wait for that.
+    has_fallen_back: AtomicBool,
+    observer: Arc<dyn EngineObserver>,
     /// The epochs and the needed LSN for the next header.
     progress: Mutex<CopyHeader>,
     /// Objects that are not deleted yet, each with its last LSN.
@@ -115,11 +125,15 @@ impl LogCopier {
         mut tail: Tail,
         (last_number, header): (u64, CopyHeader),
     ) -> Result<Self, Fault> {
-        let EngineParts { config, bucket, clock, .. } = parts;
+        let EngineParts { config, bucket, clock, observer, .. } = parts;
         let folder = LogFolder::new(bucket.clone(), &record.name, record.generation);
         let numbers = if last_number == 0 { Vec::new() } else { folder.numbers().await? };
         write_record(bucket, &record).await?;
         tail.seek(header.last_lsn);
+        let burst_uploads = match recovery.mode {
+            CopyMode::SyncWithFallback { burst_uploads, .. } => burst_uploads,
+            _ => 0,
+        };
         Ok(LogCopier {
             record,
             mode: recovery.mode,
@@ -134,6 +148,10 @@ impl LogCopier {
             uploader: Uploader { tail, header, unconfirmed: None }.into(),
             last_number: last_number.into(),
             copied_lsn: watch::Sender::new(header.last_lsn),
+            awaited_lsn: watch::Sender::new(0),
+            allowance: Mutex::new(UploadAllowance::new(recovery.copy_interval, burst_uploads)),
+            has_fallen_back: false.into(),
+            observer: observer.clone(),
             progress: Mutex::new(header),
             objects: Mutex::new(numbers.into_iter().map(|number| (number, header.last_lsn)).collect()),
             behind_since: Mutex::default(),
@@ -189,7 +207,7 @@ impl LogCopier {
     pub(crate) fn accepts(&self) -> Result<(), Fault> {
         self.is_owner()?;
         if self.mode == CopyMode::Sync && self.is_failing() {
-            let message = "the log cannot be copied to the bucket (ingester.log_copy is sync): try again later";
+            let message = "the WAL archive cannot be written (ingester.log_copy is sync): try again later";
             return Err(Fault::of(FaultId::BucketFailing, message));
         }
         if let ClaimEnd::Unheard { lsn, checked_nanos } = *self.claim_end.lock()
@@ -202,12 +220,12 @@ impl LogCopier {
         Ok(())
     }
 
-    /// Returns the last LSN if an `async` copy has all records. The ingester tells it to the others, so that a successor that
+    /// Returns the last LSN if a copy that may lag has all records. The ingester tells it to the others, so that a successor that
     /// finds this LSN in the copy knows that nothing is lost. It must call this again within a second, and tell each change.
     pub(crate) fn claim(&self) -> Option<u64> {
         let mut claimed = self.claimed.lock();
         let lsn = *self.copied_lsn.borrow();
-        if self.mode != CopyMode::Async || !self.is_idle.load(Ordering::Relaxed) || lsn != self.log.synced_lsn() {
+        if !self.mode.may_lag() || !self.is_idle.load(Ordering::Relaxed) || lsn != self.log.synced_lsn() {
             return None;
         }
         *claimed = Some((lsn, self.clock.monotonic_nanos()));
@@ -217,7 +235,7 @@ impl LogCopier {
     /// Whether a successor would conclude from the bucket alone that the copy is whole. Such a claim does not expire, so the
     /// next record is uploaded at once.
     fn has_claim_in_bucket(&self) -> bool {
-        if self.mode != CopyMode::Async {
+        if !self.mode.may_lag() {
             return false;
         }
         let copied_lsn = *self.copied_lsn.borrow();
@@ -258,15 +276,55 @@ impl LogCopier {
         }
     }
 
+    /// Asks for the upload of an LSN, and waits until the copy is too late. The lag stays too large until the copy has caught
+    /// up, so only the first pushes of an outage wait.
+    async fn until_copy_is_late(&self, lsn: u64, max_lag: Duration) {
+        self.awaited_lsn.send_modify(|awaited| *awaited = lsn.max(*awaited));
+        let lagging = async {
+            while self.lag() < max_lag {
+                tokio::time::sleep(max_lag.saturating_sub(self.lag())).await;
+            }
+        };
+        // An upload of earlier records reduces the lag, but must not prolong the wait.
+        let _ = tokio::time::timeout(max_lag, lagging).await;
+    }
+
     /// Waits until the records up to an LSN may be acknowledged. Fails if the store is evicted first.
-    pub(crate) async fn until_durable(&self, lsn: u64) -> Result<(), Fault> {
+    ///
+    /// An import waits for the bucket only with [`CopyMode::Sync`], because its source keeps the profiles.
+    pub(crate) async fn until_durable(&self, lsn: u64, is_import: bool) -> Result<(), Fault> {
         let mut copied = self.copied_lsn.subscribe();
         let mut evicted = self.evicted.subscribe();
+        let disk_suffices = async {
+            match self.mode {
+                CopyMode::Sync => std::future::pending().await,
+                CopyMode::SyncWithFallback { max_lag, .. } if !is_import => {
+                    tokio::join!(self.until_copy_is_late(lsn, max_lag), self.until_claim_is_void());
+                }
+                _ => self.until_claim_is_void().await,
+            }
+        };
         tokio::select! {
             biased;
             _ = copied.wait_for(|copied| *copied >= lsn) => Ok(()),
-            () = self.until_claim_is_void(), if self.mode != CopyMode::Sync => Ok(()),
+            () = disk_suffices => Ok(()),
             _ = evicted.wait_for(Option::is_some) => Err(not_copied()),
+        }
+    }
+
+    /// Counts a push that has stopped waiting for the upload of its LSN, and logs the beginning and the end of that state.
+    pub(crate) fn note_acknowledgement(&self, lsn: u64) {
+        if !matches!(self.mode, CopyMode::SyncWithFallback { .. }) {
+            return;
+        }
+        let is_from_disk = *self.copied_lsn.borrow() < lsn;
+        if is_from_disk {
+            self.observer.acknowledged_from_disk();
+        }
+        match (self.has_fallen_back.swap(is_from_disk, Ordering::Relaxed), is_from_disk) {
+            (false, true) => tracing::warn!("the WAL archive is late: pushes are acknowledged from the disk"),
+            (true, false) => tracing::info!("the WAL archive has caught up: pushes wait for it again"),
+            _ => {}
         }
     }
 
@@ -332,7 +390,11 @@ impl LogCopier {
             match self.catch_up().await {
                 Ok(()) => {
                     if !self.has_claim_in_bucket() {
-                        tokio::time::sleep(self.interval.saturating_sub(self.clock.since(started))).await;
+                        tokio::select! {
+                            biased;
+                            () = self.until_early_upload() => continue,
+                            () = tokio::time::sleep(self.interval.saturating_sub(self.clock.since(started))) => {}
+                        }
                     }
                     self.is_idle.store(true, Ordering::Relaxed);
                     tokio::select! {
@@ -347,13 +409,27 @@ impl LogCopier {
         }
     }
 
+    /// Waits until a push waits for an upload, and the allowance has one. A sender that pushes one profile after the other
+    /// would otherwise pay a whole interval for each.
+    async fn until_early_upload(&self) {
+        let mut awaited = self.awaited_lsn.subscribe();
+        let _ = awaited.wait_for(|awaited| *awaited > *self.copied_lsn.borrow()).await;
+        let delay = self.allowance.lock().delay(self.clock.monotonic_nanos());
+        if !delay.is_zero() {
+            tokio::time::sleep(delay).await;
+        }
+    }
+
     /// Writes the claim for a successor that has never heard this ingester, as after a restore. Without it, that one records a loss.
     async fn store_claim(&self) {
-        tokio::time::sleep(self.interval / 2).await;
+        // With a whole interval, this upload does not raise the highest rate of uploads.
+        let delay = if self.mode == CopyMode::Async { self.interval / 2 } else { self.interval };
+        tokio::time::sleep(delay).await;
         if !self.record.is_standalone
             && let Some(lsn) = self.claim().filter(|lsn| *lsn > 0)
         {
             self.stored_claim.store(lsn, Ordering::Relaxed);
+            self.allowance.lock().spend(self.clock.monotonic_nanos());
             drop(self.bucket.put(&self.folder.idle_key(), lsn.to_string().into()).await);
         }
     }
@@ -373,7 +449,7 @@ impl LogCopier {
                     self.wake_deleter.notified().await;
                 }
                 Err(fault) => {
-                    tracing::warn!(%fault, "cannot delete flushed parts of the log copy; will retry");
+                    tracing::warn!(%fault, "cannot delete flushed objects of the WAL archive; will retry");
                     tokio::time::sleep(DELETE_RETRY_DELAY).await;
                 }
             }
@@ -433,6 +509,10 @@ impl LogCopier {
         let mut uploader = self.uploader.lock().await;
         let started = self.clock.monotonic_nanos();
         let lsn = self.log.synced_lsn();
+        // No push has reported the records of an earlier process.
+        if lsn > *self.copied_lsn.borrow() {
+            self.behind_since.lock().get_or_insert(started);
+        }
         loop {
             self.is_owner()?;
             let was_unconfirmed = uploader.unconfirmed.is_some();
@@ -466,7 +546,7 @@ impl LogCopier {
         if !self.is_log_unreadable.swap(read.is_err(), Ordering::Relaxed)
             && let Err(fault) = &read
         {
-            tracing::error!(%fault, "cannot read the log to copy it; will retry");
+            tracing::error!(%fault, "cannot read the write-ahead log for the WAL archive; will retry");
         }
         let (excerpt, mut object, tail) = read?;
         let progress = *self.progress.lock();
@@ -481,10 +561,11 @@ impl LogCopier {
     async fn upload(&self, uploader: &mut Uploader, object: Bytes, mut tail: Tail) -> Result<(), Fault> {
         let number = self.last_number.load(Ordering::Acquire) + 1;
         let mut header = CopyHeader::decode(&object)?;
+        self.allowance.lock().spend(self.clock.monotonic_nanos());
         if self.folder.create(number, object).await? == Put::AlreadyExists {
             // The object is a fence, or is from an earlier attempt, which may be that of the previous process.
             let found = self.folder.header(number).await?;
-            header = found.ok_or_else(|| Fault::unavailable("an object of the log copy existed and was deleted"))?;
+            header = found.ok_or_else(|| Fault::unavailable("an object of the WAL archive existed and was deleted"))?;
             if header.is_fence || !tail.has_written(header.last_lsn, header.salt)? {
                 return Err(self.evict(Evicted::Fenced));
             }

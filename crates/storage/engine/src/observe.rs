@@ -72,6 +72,8 @@ pub trait EngineObserver: Send + Sync {
     fn stored(&self, _tenant: &TenantId, _time_nanos: i64) {}
     /// Acknowledged profiles in a log or in its copy cannot be read back.
     fn log_damaged(&self) {}
+    /// A push is acknowledged from the disk, because the upload that it should wait for is late.
+    fn acknowledged_from_disk(&self) {}
     fn cut(&self, _reason: CutReason) {}
     /// Heads are cut much earlier than their maximum age, and would need this size. `None` if they are large enough.
     fn head_bytes_needed(&self, _bytes: Option<usize>) {}

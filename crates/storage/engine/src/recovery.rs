@@ -18,6 +18,21 @@ pub enum CopyMode {
     Async,
     /// Before a push is acknowledged.
     Sync,
+    /// Before a push is acknowledged, unless the bucket fails or stalls. Other processes cannot know which of the two applies,
+    /// so they treat the copy like an `Async` one.
+    SyncWithFallback {
+        /// Pushes do not wait while the oldest record that the bucket lacks is older than this.
+        max_lag: Duration,
+        /// Number of uploads that may start before their interval is over, because a push waits. Idle intervals earn them again.
+        burst_uploads: u32,
+    },
+}
+
+impl CopyMode {
+    /// Whether a copy exists, and may lack acknowledged profiles.
+    pub(crate) fn may_lag(self) -> bool {
+        matches!(self, CopyMode::Async | CopyMode::SyncWithFallback { .. })
+    }
 }
 
 #[derive(Clone)]

@@ -66,7 +66,7 @@ impl AbsentLogs {
     fn of(&self, ingester: &str, now_nanos: u64) -> Result<SharedReplica, Fault> {
         let mut replicas = self.replicas.lock();
         if replicas.len() >= MAX_REPLICAS && !replicas.contains_key(ingester) {
-            return Err(Fault::unavailable(format!("it already stands in for {MAX_REPLICAS} others")));
+            return Err(Fault::unavailable(format!("it is the failover ingester of {MAX_REPLICAS} others")));
         }
         let (replica, used_nanos) = replicas.entry(ingester.to_owned()).or_default();
         *used_nanos = now_nanos;
@@ -92,12 +92,12 @@ impl Engine {
         let finding = Box::pin(self.find_in_copy(tenant, ingester, unlisted));
         let found = match tokio::time::timeout(MAX_WAIT, finding).await {
             Ok(Err(fault)) if fault.id != FaultId::IndexMoved => {
-                let message = format!("cannot stand in for {ingester}: {}", fault.message);
+                let message = format!("cannot be the failover ingester of {ingester}: {}", fault.message);
                 return Err(Fault::of(FaultId::PartUnreachable, message).caused_by(fault));
             }
             Ok(found) => found?,
             Err(_) => {
-                tracing::warn!(%tenant, ingester, "the log of an ingester is not replayed yet: the answer is partial");
+                tracing::warn!(%tenant, ingester, "the WAL archive of an ingester is not replayed yet: the answer is partial");
                 Found { missing: Missing::ingester(ingester).into(), ..Found::default() }
             }
         };

@@ -61,7 +61,7 @@ impl Engine {
                 if !is_intact {
                     tracing::error!(
                         ingester = writer.name,
-                        "objects of the copy of a log are damaged or missing, with their profiles"
+                        "objects of a WAL archive are damaged or missing, with their profiles"
                     );
                     self.parts.observer.log_damaged();
                 }

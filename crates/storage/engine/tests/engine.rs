@@ -8,6 +8,8 @@ mod budget;
 mod concurrent;
 #[path = "engine/crash.rs"]
 mod crash;
+#[path = "engine/fallback.rs"]
+mod fallback;
 #[path = "engine/flush.rs"]
 mod flush;
 #[path = "engine/groups.rs"]
@@ -22,8 +24,6 @@ mod native;
 mod results;
 #[path = "engine/stand_in.rs"]
 mod stand_in;
-#[path = "engine/start.rs"]
-mod start;
 #[path = "engine/support.rs"]
 mod support;
 #[path = "engine/takeover.rs"]

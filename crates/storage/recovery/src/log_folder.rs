@@ -50,7 +50,7 @@ impl CopyHeader {
     }
 
     pub fn decode(object: &[u8]) -> Result<Self, Fault> {
-        let damaged = || Fault::corrupt("the copy of a log is damaged, or a later version has written it");
+        let damaged = || Fault::corrupt("a WAL archive is damaged, or a later version has written it");
         let bytes: &[u8; Self::BYTES] = object.first_chunk().ok_or_else(damaged)?;
         let field = |n: usize| u64::from_le_bytes(bytes.as_chunks().0[n]);
         if !bytes.starts_with(MAGIC) || field(7) != u64::from(crc32c(&bytes[..56])) {

@@ -20,7 +20,7 @@ pub struct WriterRecord {
     pub session: u64,
     /// Whether the bucket has a copy of the log.
     pub has_copy: bool,
-    /// Whether pushes wait for the copy. Versions up to 0.2 do not tell.
+    /// Whether pushes wait for the copy even while the bucket fails. Absent in records of versions up to 0.2.
     #[serde(default)]
     pub is_sync: bool,
     /// Whether the process has all roles and joins no cluster.

@@ -13,7 +13,6 @@ use crate::environment::Condition;
 use crate::model::{Model, TENANTS};
 use crate::process::{FRONT, HEARTBEAT_TIMEOUT, INGESTER, Process, SINGLE, copy_folder, detach};
 use crate::scenario::{Mode, SERVICES, Scenario, check};
-use crate::store::Hold;
 
 /// Longer than the default `compactor.deletion_delay`, and shorter than the delay for leftovers.
 const HALF_A_DAY: Duration = Duration::from_secs(13 * 3600);
@@ -35,6 +34,8 @@ pub(crate) enum Action {
     PartitionWithoutBucket,
     LossOfMost,
     CompactorAhead,
+    /// Only for [`Mode::Auto`].
+    LostDiskInOutage,
 }
 
 impl Action {
@@ -82,6 +83,7 @@ impl Scenario {
             Action::EvenPartition => self.partition_evenly(true).await,
             Action::PartitionWithoutBucket => self.partition_evenly(false).await,
             Action::CompactorAhead => self.start_compactor_ahead().await,
+            Action::LostDiskInOutage => self.lose_disk_in_outage().await,
             Action::LossOfMost => self.lose_most_members().await,
         }
     }
@@ -184,27 +186,26 @@ impl Scenario {
         self.fill().await?;
         sleep(Duration::from_secs(2)).await;
         let at = self.running(INGESTER)[0];
-        let hold = self.world.store.hold.clone();
         let id = self.process(at).context.me().id;
         self.begin_fault();
         self.model.lock().retired_after = self.unreplicated_after();
         self.kill(at);
-        hold.send_replace(Hold::NextOf(id.clone()));
+        let mut commit = self.world.store.holds.next({
+            let id = id.clone();
+            move |request| request.is_commit_of(&id)
+        });
         for _ in 0..2 {
             self.client().forget(&id).await;
         }
-        let mut changes = hold.subscribe();
-        drop(timeout(Duration::from_secs(5), changes.wait_for(|hold| matches!(hold, Hold::Holding(_)))).await);
-        let tenant = match &*hold.borrow() {
-            Hold::Holding(key) => usize::from(key.as_ref().starts_with("tenant-1/")),
-            _ => 0,
-        };
-        hold.send_if_modified(|hold| matches!(hold, Hold::NextOf(_)) && std::mem::take(hold) != Hold::None);
+        // Without an archive, or without profiles in it, no successor writes a block.
+        let key = timeout(Duration::from_secs(5), commit.reached()).await.ok();
+        let commit = key.is_some().then_some(commit);
+        let tenant = usize::from(key.is_some_and(|key| key.as_ref().starts_with("tenant-1/")));
         (0..3).for_each(|_| self.push_again());
         self.load(Duration::from_secs(2), 2).await?;
         self.start(at).await?;
         sleep(Duration::from_secs(3)).await;
-        hold.send_replace(Hold::None);
+        drop(commit);
         self.heal().await?;
         self.delete_everything(tenant).await?;
         self.finish_deletions(tenant).await
@@ -253,7 +254,7 @@ impl Scenario {
             self.process(single).set(Condition { is_dead: true, ..Condition::default() }, true);
             self.pods[single].1 = None;
             // Its disk may never return, and a single process does not tell that its copy is whole.
-            self.model.lock().has_lost_disk |= self.mode == Mode::Async;
+            self.model.lock().has_lost_disk |= self.mode.may_lag();
             detach(&self.pods[single].0.dir);
         }
         for at in fronts {
@@ -340,7 +341,7 @@ impl Scenario {
         let profiles = self.model.lock().profiles.clone();
         world.store.restore(self.world.store.backup().await).await;
         // The copy of a running ingester's `async` log may lack its last profiles.
-        let model = Mutex::new(Model { profiles, has_lost_disk: self.mode == Mode::Async, ..Model::default() });
+        let model = Mutex::new(Model { profiles, has_lost_disk: self.mode.may_lag(), ..Model::default() });
         let mut processes = Vec::new();
         for target in [INGESTER, FRONT] {
             let at = self.add_pod(target);

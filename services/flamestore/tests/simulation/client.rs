@@ -201,6 +201,10 @@ impl Client {
         ])
     }
 
+    pub(crate) async fn is_ready(&self) -> bool {
+        self.send(0, Request::get("/ready"), Vec::new(), TIMEOUT).await.status == 200
+    }
+
     pub(crate) async fn forget(&self, member: &str) -> Reply {
         let form = format!("forget={member}").into();
         self.post(0, "/ring?format=json", "application/x-www-form-urlencoded", form, TIMEOUT).await

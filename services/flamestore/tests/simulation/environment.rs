@@ -145,6 +145,8 @@ pub(crate) struct Machine {
     pub(crate) condition: watch::Sender<Condition>,
     /// It has had a fault since the cluster was last healthy.
     pub(crate) is_impaired: AtomicBool,
+    /// The number of responses that its calls have got, by gRPC method.
+    responses: Mutex<HashMap<String, u64>>,
 }
 
 impl Machine {
@@ -156,7 +158,12 @@ impl Machine {
             clock: Arc::new(SettableClock { right: world.clock.clone(), ahead_secs: 0.into() }),
             condition: Default::default(),
             is_impaired: AtomicBool::default(),
+            responses: Mutex::default(),
         })
+    }
+
+    pub(crate) fn responses(&self, method: &str) -> u64 {
+        self.responses.lock().get(method).copied().unwrap_or(0)
     }
 
     fn now(&self) -> Condition {
@@ -225,9 +232,11 @@ impl Machine {
             let client = self.clone();
             let server = server.clone();
             tokio::spawn(async move {
+                let method = request.uri().path().rsplit('/').next().unwrap().to_owned();
                 client.send(&server).await;
                 let response = service.answer(request.map(axum::body::Body::new)).await;
                 server.send(&client).await;
+                *client.responses.lock().entry(method).or_default() += 1;
                 response.map(Body::new)
             })
         };

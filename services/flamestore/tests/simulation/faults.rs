@@ -57,13 +57,14 @@ impl Scenario {
         match self.mode {
             Mode::Sync => None,
             Mode::Async => Some(self.world.elapsed().saturating_sub(COPY_DELAY)),
+            Mode::Auto => Some(self.world.elapsed()),
             Mode::None => Some(Duration::ZERO),
         }
     }
 
-    /// A takeover of an `async` copy lacks the last profiles until their ingester returns.
+    /// A takeover of an archive that lags lacks the last profiles until their ingester returns.
     pub(crate) fn expect_takeover(&self) {
-        self.model.lock().retired_after = self.unreplicated_after().filter(|_| self.mode == Mode::Async);
+        self.model.lock().retired_after = self.unreplicated_after().filter(|_| self.mode.may_lag());
     }
 
     pub(crate) fn kill(&mut self, at: usize) {
@@ -119,7 +120,12 @@ impl Scenario {
             self.note(format!("lose the disk of {}", self.pods[*at].0.name));
             std::fs::remove_dir_all(&self.pods[*at].0.dir).unwrap();
         }
-        self.unreplicated_after().inspect(|after| self.model.lock().allow_loss(*after));
+        match self.unreplicated_after() {
+            // The bucket has worked, so no profile is lost, whatever the answers report.
+            Some(_) if self.mode == Mode::Auto => self.model.lock().has_lost_disk = true,
+            Some(after) => self.model.lock().allow_loss(after),
+            None => {}
+        }
         self.model.lock().has_loss = self.mode == Mode::None;
         if count == 1 && self.random(2) == 0 {
             self.last().await?;
@@ -131,6 +137,35 @@ impl Scenario {
             self.start(at).await?;
         }
         self.load(Duration::from_secs(4), 6).await
+    }
+
+    /// The bucket fails for all, and pushes continue. An ingester is then lost with its disk before the bucket returns, so
+    /// answers lack acknowledged profiles, and must say so.
+    pub(crate) async fn lose_disk_in_outage(&mut self) -> Result<(), String> {
+        // Ingesters need the bucket for their first profile of a tenant.
+        (0..12).for_each(|_| self.push_new());
+        self.settle().await?;
+        self.begin_fault();
+        let began = self.world.elapsed();
+        let ingesters = self.running(INGESTER);
+        let failing = Condition { bucket_errors: (100, 0), ..Condition::default() };
+        ingesters.iter().for_each(|at| self.process(*at).set(failing, false));
+        self.load(Duration::from_secs(12), 20).await?;
+        let from_disk = |at: &usize| {
+            let metrics = self.process(*at).context.metrics.get::<flamestore_ingester::WalMetrics>();
+            metrics.acknowledged_from_disk_total.get()
+        };
+        let lost = ingesters.iter().copied().max_by_key(from_disk).unwrap();
+        if from_disk(&lost) == 0 {
+            return Err("no push was acknowledged from the disk".into());
+        }
+        self.kill(lost);
+        std::fs::remove_dir_all(&self.pods[lost].0.dir).unwrap();
+        self.model.lock().allow_loss(began);
+        self.running(INGESTER).iter().for_each(|at| self.process(*at).set(Condition::default(), false));
+        self.load(HEARTBEAT_TIMEOUT * 2, 10).await?;
+        self.model.lock().has_loss = true;
+        self.start(lost).await
     }
 
     /// An operator forgets an ingester and deletes profiles. Then the ingester returns.

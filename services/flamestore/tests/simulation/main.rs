@@ -6,21 +6,24 @@
 //!
 //! | variable | effect |
 //! |---|---|
-//! | `FLAMESTORE_SEEDS=7`, or `0..10000` | other seeds for `many_seeds_keep_the_promises` |
+//! | `FLAMESTORE_SEEDS=7`, or `0..10000` | other seeds for `many_seeds_keep_the_promises` and the tests in `races` |
 //! | `FLAMESTORE_SIMULATION_LOG=info` | prints the log of the roles |
 
 mod actions;
 mod client;
 mod environment;
 mod faults;
+mod hold;
 mod liveness;
 mod model;
 mod process;
+mod races;
 mod scenario;
 mod store;
 
 use std::cell::Cell;
 use std::ops::Range;
+use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use parking_lot::Mutex;
@@ -42,29 +45,8 @@ fn a_few_seeds_keep_the_promises() {
 }
 
 #[test]
-fn deletions_apply_to_an_ingester_that_has_lost_its_name_to_a_copy() {
-    run_reaching(2012, "copy the volume");
-}
-
-#[test]
-fn a_retry_at_the_end_of_a_partition_counts_once() {
-    run_reaching(5754, "is_deaf: true, is_mute: true");
-}
-
-#[test]
-fn a_retry_during_the_takeover_of_a_forgotten_ingester_counts_once() {
-    run_reaching(5736, "forget ingester");
+fn the_late_block_of_a_slow_successor_does_not_outlast_a_deletion() {
     run_plan(0..1, Plan::Only(Action::SlowSuccessor));
-}
-
-#[test]
-fn a_retry_counts_once_if_its_first_ingester_restarts_while_the_second_stores_it() {
-    run_reaching(831, "kill ingester");
-}
-
-#[test]
-fn an_ingester_that_is_forgotten_during_a_flush_recognises_retries() {
-    run_reaching(785, "forget ingester");
 }
 
 #[test]
@@ -88,20 +70,13 @@ fn a_bucket_passes_between_a_cluster_and_a_single_process() {
 }
 
 #[test]
-fn answers_are_whole_or_marked_while_an_ingester_starts_on_the_disk_of_a_killed_single_process() {
-    run_reaching(807, "SingleProcess");
-}
-
-#[test]
 fn a_single_process_leaves_a_running_cluster_alone() {
     run_plan(0..1, Plan::Only(Action::StrayProcess));
-    run_reaching(1371, "StrayProcess");
 }
 
 #[test]
 fn profiles_are_visible_after_a_restore_under_running_processes() {
     run_plan(0..1, Plan::Only(Action::Restore));
-    run_reaching(658, "restore the bucket");
 }
 
 #[test]
@@ -127,6 +102,12 @@ fn nobody_is_taken_over_in_an_even_partition() {
 #[test]
 fn an_ingester_that_loses_its_cluster_and_the_bucket_at_once_leaves_no_unmarked_gap() {
     run_plan(1..2, Plan::Only(Action::PartitionWithoutBucket));
+    run_plan(10..11, Plan::Only(Action::PartitionWithoutBucket));
+}
+
+#[test]
+fn answers_report_the_loss_of_profiles_that_were_acknowledged_from_a_disk_during_an_outage() {
+    run_plan(1..2, Plan::Only(Action::LostDiskInOutage));
 }
 
 #[test]
@@ -147,20 +128,26 @@ fn actions_keep_the_promises_with_more_seeds() {
 #[test]
 #[ignore = "long: takes minutes"]
 fn many_seeds_keep_the_promises() {
-    let text = std::env::var("FLAMESTORE_SEEDS").unwrap_or_else(|_| "3..103".into());
+    run(seeds_or(3..103));
+}
+
+/// Returns the seeds in `FLAMESTORE_SEEDS`, if that is set.
+fn seeds_or(usual: Range<u64>) -> Range<u64> {
+    let Ok(text) = std::env::var("FLAMESTORE_SEEDS") else { return usual };
     let number = |text: &str| text.parse::<u64>().expect("FLAMESTORE_SEEDS is a number or a range such as 0..100");
-    run(text.split_once("..").map_or_else(|| number(&text)..number(&text) + 1, |(from, to)| number(from)..number(to)));
+    text.split_once("..").map_or_else(|| number(&text)..number(&text) + 1, |(from, to)| number(from)..number(to))
 }
 
 fn run(seeds: Range<u64>) {
     run_plan(seeds, Plan::Random);
 }
 
-fn run_reaching(seed: u64, step: &'static str) {
-    run_plan(seed..seed + 1, Plan::Reaching(step));
+fn run_plan(seeds: Range<u64>, plan: Plan) {
+    run_seeds(seeds, async |seed, dir| scenario::run(seed, plan, dir).await);
 }
 
-fn run_plan(seeds: Range<u64>, plan: Plan) {
+/// Runs a simulation once for each seed, each time with an empty folder.
+fn run_seeds(seeds: Range<u64>, simulate: impl AsyncFn(u64, &Path) -> Result<(), String> + Sync) {
     if let Ok(filter) = std::env::var("FLAMESTORE_SIMULATION_LOG") {
         let _ = tracing_subscriber::fmt().with_env_filter(filter).without_time().with_ansi(false).try_init();
     }
@@ -173,7 +160,7 @@ fn run_plan(seeds: Range<u64>, plan: Plan) {
     let failed = Mutex::new(Vec::new());
     let work = || {
         while let Some(seed) = Some(next.fetch_add(1, Ordering::Relaxed)).filter(|seed| seeds.contains(seed)) {
-            if let Err(why) = run_seed(seed, plan) {
+            if let Err(why) = run_seed(seed, &simulate) {
                 println!("FLAMESTORE_SEEDS={seed} failed: {why}");
                 failed.lock().push(seed);
             }
@@ -188,11 +175,11 @@ fn run_plan(seeds: Range<u64>, plan: Plan) {
     println!("seeds {seeds:?} passed");
 }
 
-fn run_seed(seed: u64, plan: Plan) -> Result<(), String> {
-    let memory = std::path::Path::new("/dev/shm");
+fn run_seed(seed: u64, simulate: impl AsyncFn(u64, &Path) -> Result<(), String>) -> Result<(), String> {
+    let memory = Path::new("/dev/shm");
     let dir = tempfile::tempdir_in(memory).or_else(|_| tempfile::tempdir()).unwrap();
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
     HAS_PANICKED.set(false);
-    runtime.block_on(scenario::run(seed, plan, dir.path()))?;
+    runtime.block_on(simulate(seed, dir.path()))?;
     if HAS_PANICKED.get() { Err("a task panicked".into()) } else { Ok(()) }
 }

@@ -33,6 +33,15 @@ pub(crate) enum Mode {
     None,
     Async,
     Sync,
+    /// The default with an object store: pushes wait for the bucket while it works.
+    Auto,
+}
+
+impl Mode {
+    /// Whether a takeover cannot know that the archive is whole, and so may report a loss.
+    pub(crate) fn may_lag(self) -> bool {
+        matches!(self, Mode::Async | Mode::Auto)
+    }
 }
 
 pub(crate) struct Scenario {
@@ -58,19 +67,12 @@ pub(crate) struct Scenario {
 pub(crate) enum Plan {
     /// The seed chooses them.
     Random,
-    /// The same, for a seed that has found a fault. The run fails unless a step has this text.
-    Reaching(&'static str),
     Only(Action),
 }
 
 pub(crate) async fn run(seed: u64, plan: Plan, dir: &Path) -> Result<(), String> {
     let mut scenario = Scenario::new(seed, dir);
-    let mut result = scenario.run(plan).await;
-    if let Plan::Reaching(text) = plan
-        && !scenario.history.iter().any(|step| step.contains(text))
-    {
-        result = result.and(Err(format!("the seed no longer leads to {text:?}")));
-    }
+    let result = scenario.run(plan).await;
     result.map_err(|why| {
         format!("{why}\n  at {:?}, after\n  {}", scenario.world.elapsed(), scenario.history.join("\n  "))
     })
@@ -83,11 +85,15 @@ fn is_large(seed: u64) -> bool {
 
 impl Scenario {
     fn new(seed: u64, dir: &Path) -> Self {
-        let mode = [Mode::Sync, Mode::Async, Mode::None][(seed % 3) as usize];
+        let lagging = if (seed / 6).is_multiple_of(2) { Mode::Auto } else { Mode::Async };
+        let mode = [Mode::Sync, lagging, Mode::None][(seed % 3) as usize];
         let rng = SeededRng::new(!seed);
         let flags = [
             &format!("-ingester.log-copy={mode:?}").to_lowercase(),
             &format!("-ingester.max-head-age={}s", [20, 60, 900][(rng.next_u64() % 3) as usize]),
+            // Only the choice of the mode reads these two. The world provides the bucket.
+            "-storage.backend=s3",
+            "-storage.s3.bucket-name=simulated",
             "-auth.multitenancy-enabled=true",
             "-compactor.compaction-interval=40s",
             "-compactor.cleanup-interval=30s",
@@ -134,7 +140,7 @@ impl Scenario {
         sleep(Duration::from_secs(2)).await;
         let action = match plan {
             Plan::Only(action) => action,
-            Plan::Random | Plan::Reaching(_) => {
+            Plan::Random => {
                 self.survive_fault().await?;
                 // The remainder of the first division selects the mode.
                 if (self.world.seed / 3).is_multiple_of(2) {

@@ -17,24 +17,14 @@ use object_store::{
     PutMultipartOptions, PutOptions, PutPayload, PutResult, Result,
 };
 use parking_lot::Mutex;
-use tokio::sync::watch;
 use tokio::time::sleep;
+
+use crate::hold::{Holds, Request};
 
 /// Longer than the time between two requests of one operation.
 const QUIET: Duration = Duration::from_millis(100);
 
 pub(crate) type Backup = Vec<(Path, Bytes)>;
-
-/// Delays the commit of a flushed block.
-#[derive(Debug, Clone, Default, PartialEq)]
-pub(crate) enum Hold {
-    #[default]
-    None,
-    /// The next block with the profiles of this ingester will be held.
-    NextOf(String),
-    /// The put of this `meta.json` waits.
-    Holding(Path),
-}
 
 #[derive(Debug)]
 pub(crate) struct Store {
@@ -43,13 +33,18 @@ pub(crate) struct Store {
     written_nanos: Arc<Mutex<HashMap<Path, i64>>>,
     /// Monotonic time of the last request that may belong to a change of a tenant.
     used_nanos: Mutex<u64>,
-    pub(crate) hold: watch::Sender<Hold>,
+    pub(crate) holds: Holds,
 }
 
 impl Store {
     pub(crate) fn new(clock: Arc<dyn Clock>) -> Arc<Self> {
-        let (objects, written_nanos, used_nanos, hold) = Default::default();
-        Arc::new(Store { objects, clock, written_nanos, used_nanos, hold })
+        Arc::new(Store {
+            objects: InMemory::new(),
+            clock,
+            written_nanos: Arc::default(),
+            used_nanos: Mutex::default(),
+            holds: Holds::default(),
+        })
     }
 
     pub(crate) async fn keys(&self) -> Vec<Path> {
@@ -85,20 +80,6 @@ impl Store {
             *self.used_nanos.lock() = self.clock.monotonic_nanos();
         }
     }
-
-    async fn wait_if_held(&self, key: &Path, payload: &PutPayload) {
-        let is_wanted = |hold: &Hold| match hold {
-            Hold::NextOf(ingester) if key.filename() == Some("meta.json") => {
-                let meta: serde_json::Value = serde_json::from_slice(&Bytes::from(payload.clone())).unwrap();
-                meta["origin"]["ingester"] == **ingester
-            }
-            _ => false,
-        };
-        if is_wanted(&self.hold.borrow()) {
-            self.hold.send_replace(Hold::Holding(key.clone()));
-            drop(self.hold.subscribe().wait_for(|hold| *hold == Hold::None).await);
-        }
-    }
 }
 
 fn stamped(written_nanos: &Mutex<HashMap<Path, i64>>, object: ObjectMeta) -> ObjectMeta {
@@ -115,7 +96,7 @@ impl fmt::Display for Store {
 #[async_trait]
 impl ObjectStore for Store {
     async fn put_opts(&self, key: &Path, payload: PutPayload, options: PutOptions) -> Result<PutResult> {
-        self.wait_if_held(key, &payload).await;
+        self.holds.wait_if_held(Request::Put(key, &payload)).await;
         self.note_use(key);
         let put = self.objects.put_opts(key, payload, options).await?;
         self.written_nanos.lock().insert(key.clone(), self.clock.now_nanos());
@@ -128,6 +109,7 @@ impl ObjectStore for Store {
     }
 
     async fn get_opts(&self, key: &Path, options: GetOptions) -> Result<GetResult> {
+        self.holds.wait_if_held(Request::Get(key)).await;
         self.note_use(key);
         let found = self.objects.get_opts(key, options).await?;
         Ok(GetResult { meta: stamped(&self.written_nanos, found.meta), ..found })

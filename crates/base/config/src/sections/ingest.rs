@@ -45,12 +45,14 @@ section! {
         max_head_bytes: usize = "auto", ours("ingester.max_head_bytes", "ingester.max-head-bytes");
         /// Head age that triggers a flush; `pyroscopedb.max_block_duration` also applies.
         max_head_age: Duration = "15m", ours("ingester.max_head_age", "ingester.max-head-age"), positive;
-        /// Copies the write-ahead log to the bucket after (`async`) or before (`sync`) a push is acknowledged, so that
-        /// it survives a lost disk. `auto` is `sync` with a replication factor above 1. Otherwise it is `async` with S3, GCS
-        /// or Azure, and for a single process whose bucket is on another disk than its data folder; else `none`.
+        /// Uploads the write-ahead log to the WAL archive after (`async`) or before (`sync`) a push is acknowledged, so that
+        /// it survives a lost disk. With S3, GCS or Azure, `auto` waits for the upload while the bucket works, and
+        /// acknowledges from the disk while it fails or stalls. With a directory, it is `async` for a single process whose
+        /// data folder is on another disk, and otherwise `none`. With a replication factor above 1, it is `sync`.
         log_copy: String = "auto", ours("ingester.log_copy", "ingester.log-copy")
             .one_of(&["auto", "none", "async", "sync"]);
-        /// Minimum time between two uploads of the write-ahead log; 0 = 1s with `async` and 500ms with `sync`.
+        /// Minimum time between two uploads to the WAL archive; 0 = 1s with `async`, 500ms with `sync`, and 500ms on average
+        /// with `auto`. Above 1s, `auto` is `async`.
         log_copy_interval: Duration = "0s", ours("ingester.log_copy_interval", "ingester.log-copy-interval");
         /// Above 1, selects `sync` for `ingester.log_copy`. The bucket does the replication.
         replication_factor: u64 = "1",

@@ -86,7 +86,7 @@ impl Engine {
         let record = WriterRecord::read(&self.parts.bucket, ingester).await?;
         let Some(writer) = record.filter(|writer| writer.has_copy && !writer.is_standalone) else {
             *known = None;
-            return Err(Fault::unavailable("the bucket has no copy of its log (ingester.log_copy)"));
+            return Err(Fault::unavailable("it has no WAL archive (ingester.log_copy)"));
         };
         if let Some(replica) = known
             && !self.can_continue(replica, &writer).await
@@ -102,11 +102,11 @@ impl Engine {
         replica.failure = followed.as_ref().err().map(|fault| (fault.again(), self.parts.clock.monotonic_nanos()));
         if !followed? {
             *known = None;
-            return Err(Fault::unavailable("the copy of its log was deleted"));
+            return Err(Fault::unavailable("its WAL archive was deleted"));
         }
         if replica.updated_nanos == 0 {
             let seconds = self.parts.clock.since(started_nanos).as_secs_f64();
-            tracing::info!(ingester, seconds, "replayed the copy of the log of another ingester, to answer for it");
+            tracing::info!(ingester, seconds, "replayed the WAL archive of another ingester, as its failover ingester");
         }
         replica.updated_nanos = started_nanos;
         Ok(())
@@ -163,7 +163,7 @@ impl Engine {
                 return blocking(move || drop(log)).await.map(|()| true);
             }
         }
-        Err(Fault::unavailable("the copy of its log keeps changing"))
+        Err(Fault::unavailable("its WAL archive keeps changing"))
     }
 
     async fn replay_into(&self, replica: &mut Replica, log: &TemporaryFolder, flushed_below: u64) -> Result<(), Fault> {
