@@ -4,6 +4,7 @@ Writes FOLDER/NAME.yaml for each replica of a StatefulSet or Deployment, with al
 pod, with tabs between: its name, the port and path that Kubernetes would ask for readiness, and the names of the Services that select it.
 """
 
+import base64
 import copy
 import pathlib
 import sys
@@ -37,6 +38,15 @@ def has_same_ports(service: Manifest, containers: list[Manifest]) -> bool:
     return all(any(port["port"] == container_port(container, port["targetPort"]) for container in containers) for port in ports)
 
 
+def projected_files(volume: Manifest, secrets: dict[str, Manifest]) -> Manifest:
+    """A ConfigMap with the name of a projected volume and the files of its Secrets. Podman has no such volumes."""
+    files = {}
+    for source in volume["projected"]["sources"]:
+        for key, value in secrets[source["secret"]["name"]]["data"].items():
+            files[key] = base64.b64decode(value).decode()
+    return {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": volume["name"]}, "data": files}
+
+
 def pods(workload: Manifest) -> Iterator[Manifest]:
     """The pods of a workload. podman makes the volumes that their claims name."""
     name, spec = workload["metadata"]["name"], workload["spec"]
@@ -60,6 +70,7 @@ def main(folder: pathlib.Path) -> None:
     objects = [item for item in yaml.safe_load_all(sys.stdin) if item]
     services = [item for item in objects if item["kind"] == "Service"]
     config = [item for item in objects if item["kind"] == "ConfigMap"]
+    secrets = {item["metadata"]["name"]: item for item in objects if item["kind"] == "Secret"}
     for workload in (item for item in objects if item["kind"] in ("StatefulSet", "Deployment")):
         for pod in pods(workload):
             labels, containers = pod["metadata"]["labels"], pod["spec"]["containers"]
@@ -75,8 +86,14 @@ def main(folder: pathlib.Path) -> None:
                     container.pop(key, None)
                 # Podman would give the pod a low priority on the CPU.
                 container.get("resources", {}).pop("requests", None)
+            projected = []
+            for volume in pod["spec"]["volumes"]:
+                if "projected" in volume:
+                    projected.append(projected_files(volume, secrets))
+                    del volume["projected"]
+                    volume["configMap"] = {"name": volume["name"]}
             pod_name = pod["metadata"]["name"]
-            (folder / f"{pod_name}.yaml").write_text(yaml.safe_dump_all([*config, pod]))
+            (folder / f"{pod_name}.yaml").write_text(yaml.safe_dump_all([*config, *projected, pod]))
             print(pod_name, port, probe["path"], ",".join(names), sep="\t")
 
 

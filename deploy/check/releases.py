@@ -141,10 +141,9 @@ class Rendered(unittest.TestCase):
         del usual["allowPrivilegeEscalation"]
         self.assertEqual(context(securityContext={"privileged": True}), usual | {"privileged": True})
 
-    def test_the_data_source_leads_to_the_query_frontend_and_holds_no_token(self) -> None:
-        (source,) = config(render(roles() | {"dataSource": {"enabled": True}, "auth": {"enabled": True}}), "datasource")["datasources"]
+    def test_the_data_source_leads_to_the_query_frontend(self) -> None:
+        (source,) = config(render(roles() | {"dataSource": {"enabled": True}, "auth": {"existingSecret": "mine"}}), "datasource")["datasources"]
         self.assertEqual(source["url"], "http://flamestore-query-frontend.default.svc:4040")
-        self.assertEqual(source["secureJsonData"], {"basicAuthPassword": "$FLAMESTORE_TOKEN", "httpHeaderValue1": "grafana"})
 
     def test_each_role_scales_by_its_own_signal(self) -> None:
         named = {role: {"autoscaling": {"enabled": True}} for role in ("ingester", "store-gateway")}
@@ -322,6 +321,23 @@ class Installed(unittest.TestCase):
         workload = self.call("GET", f"/apis/apps/v1/namespaces/{self.namespace}/statefulsets/flamestore")
         self.assertNotIn("-api.external-url", json.dumps(workload))
 
+    def test_an_open_release_needs_a_choice_and_then_keeps_its_tokens(self) -> None:
+        # Only the defaults of the installed chart reach an upgrade with --reuse-values. Those of an open one lack auth.open.
+        installed = self.folder / self.namespace
+        (installed / "templates").mkdir(parents=True)
+        shutil.copy(CHART / "Chart.yaml", installed)
+        (installed / "values.yaml").write_text(json.dumps({"auth": {"enabled": False}}))
+        self.helm("install", str(installed))
+        for flag in "--reuse-values", "--reset-then-reuse-values", "--reset-values":
+            self.assertRaisesRegex(Refused, "--set auth.open=true", self.helm, "upgrade", str(CHART), flag)
+
+        self.assertIn("log in as admin", self.apply({"auth": {"enabled": True}}))
+        path = f"/api/v1/namespaces/{self.namespace}/secrets/flamestore-tokens"
+        tokens = self.call("GET", path)
+        self.assertNotIn("immutable", tokens)
+        self.apply({})
+        self.assertEqual(self.call("GET", path)["data"], tokens["data"])
+
     def test_the_notes_say_whether_pods_are_profiled(self) -> None:
         self.assertRegex(self.apply({"alloy": {"enabled": True}}), "Discovery is off.*alloy.enabled installs no agent")
         self.assertRegex(self.apply(DISCOVERY), "(?s)Discovery is on.*list and watch pods.*can hold secrets")
@@ -354,15 +370,12 @@ class Installed(unittest.TestCase):
             self.apply(scaled, *args)
             self.assertEqual(self.ingesters()["spec"]["replicas"], 8)
 
-    def test_upgrades_and_rollbacks_leave_the_replicas_to_an_old_autoscaler(self) -> None:
+    def test_upgrades_and_rollbacks_leave_the_replicas_to_the_autoscaler(self) -> None:
         scaled = roles(components={"ingester": {"autoscaling": {"enabled": True}}})
-        helm("package", str(CHART), "--version=0.3.0", f"--destination={self.folder}")
         for args in self.ways_to_apply():
             self.enter_new_namespace()
-            self.helm("install", str(self.folder / "flamestore-0.3.0.tgz"), *args, values=scaled)
+            self.apply(scaled, *args)
             self.ingesters("PATCH", "/scale", {"spec": {"replicas": 6}})
-            # Chart 0.3 has no such annotation.
-            self.ingesters("PATCH", body={"metadata": {"annotations": {"flamestore/replicas": None}}})
             self.apply(scaled, *args)
             self.helm("rollback")
             self.assertEqual(self.ingesters()["spec"]["replicas"], 6)

@@ -70,17 +70,19 @@ pack() { # PROGRAM NAME [LINE OF THE DOCKERFILE...]
 }
 s3_image() { pack versitygw docker.io/versity/versitygw:v1.8.0; }
 
-# The clients below send the token in $token, if it is set, and use the scheme in $scheme.
+# The clients below send the token in $token and the tenant in $tenant, if these are set, and use the scheme in $scheme.
 scheme=http
-client() { curl --fail --silent ${token:+--oauth2-bearer "$token"} "$@"; }
+client() { curl --fail --silent ${token:+--oauth2-bearer "$token"} ${tenant:+--header "X-Scope-OrgID: $tenant"} "$@"; }
+# The status of a request without a credential.
+status() { curl --silent --output /dev/null --write-out '%{http_code}' "$1"; }
 ready() { curl --fail --silent "$scheme://$1/ready"; }
 push() { # ADDRESS SERVICE
     local now; now=$(date +%s)
-    printf 'main;work 30\nmain;idle 5\n' | client --header "X-Scope-OrgID: team-a" --data-binary @- \
+    printf 'main;work 30\nmain;idle 5\n' | client --data-binary @- \
         "$scheme://$1/ingest?name=$2.cpu&format=folded&from=$((now - 10))&until=$now"
 }
 total() { # ADDRESS QUERY
-    client --header "X-Scope-OrgID: team-a" --get --data-urlencode "query=$2" "$scheme://$1/pyroscope/render?from=now-1h&until=now" |
+    client --get --data-urlencode "query=$2" "$scheme://$1/pyroscope/render?from=now-1h&until=now" |
         jq .flamebearer.numTicks
 }
 holds() { # ADDRESS SERVICE: succeeds if the profile of `push` is there exactly once

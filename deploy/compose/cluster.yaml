@@ -1,6 +1,6 @@
 # Each role as its own process, with an S3 server, Grafana and Prometheus:
 #
-#     deploy/compose/create-credentials    # once; without it, the server checks no credentials
+#     deploy/compose/create-credentials    # once
 #     docker compose --file deploy/compose/cluster.yaml up --detach --build
 #
 # Push to http://localhost:4040 (distributor), query http://localhost:4041 (query-frontend), and open Grafana at http://localhost:3000.
@@ -11,7 +11,7 @@ x-flamestore: &flamestore
   image: ${FLAMESTORE_IMAGE:-flamestore:latest}
   environment:
     S3_ACCESS_KEY: &access-key ${S3_ACCESS_KEY:-flamestore}
-    S3_SECRET_KEY: &secret-key ${S3_SECRET_KEY:-change-this-secret}
+    S3_SECRET_KEY: &secret-key ${S3_SECRET_KEY:?run create-credentials}
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
@@ -26,20 +26,19 @@ services:
     build:
       context: ../..
       dockerfile: deploy/docker/Dockerfile
-    # The default is a space, because podman-compose 1.0 does not expand an empty one.
-    command: -target=distributor -config.file=/etc/flamestore/cluster.yaml -config.expand-env ${FLAMESTORE_AUTH_FLAGS:- }
+    command: -target=distributor -config.file=/etc/flamestore/cluster.yaml -config.expand-env ${FLAMESTORE_AUTH_FLAGS:?run create-credentials}
     ports:
       - "${FLAMESTORE_LISTEN:-127.0.0.1}:4040:4040"
     volumes:
       - ./cluster-config.yaml:/etc/flamestore/cluster.yaml:ro
-      - &credentials ${FLAMESTORE_AUTH_DIR:-./no-credentials}:/etc/flamestore-auth:ro
+      - &credentials ./secrets/auth:/etc/flamestore-auth:ro
       - distributor:/data
 
   # Each ingester needs its own volume: the volume has the log of profiles that are not in blocks yet.
   ingester-1:
     <<: *flamestore
     hostname: ingester-1
-    command: -target=ingester -config.file=/etc/flamestore/cluster.yaml -config.expand-env ${FLAMESTORE_AUTH_FLAGS:- }
+    command: -target=ingester -config.file=/etc/flamestore/cluster.yaml -config.expand-env ${FLAMESTORE_AUTH_FLAGS:?run create-credentials}
     volumes:
       - ./cluster-config.yaml:/etc/flamestore/cluster.yaml:ro
       - *credentials
@@ -48,7 +47,7 @@ services:
   ingester-2:
     <<: *flamestore
     hostname: ingester-2
-    command: -target=ingester -config.file=/etc/flamestore/cluster.yaml -config.expand-env ${FLAMESTORE_AUTH_FLAGS:- }
+    command: -target=ingester -config.file=/etc/flamestore/cluster.yaml -config.expand-env ${FLAMESTORE_AUTH_FLAGS:?run create-credentials}
     volumes:
       - ./cluster-config.yaml:/etc/flamestore/cluster.yaml:ro
       - *credentials
@@ -56,7 +55,7 @@ services:
 
   querier:
     <<: *flamestore
-    command: -target=querier -config.file=/etc/flamestore/cluster.yaml -config.expand-env ${FLAMESTORE_AUTH_FLAGS:- }
+    command: -target=querier -config.file=/etc/flamestore/cluster.yaml -config.expand-env ${FLAMESTORE_AUTH_FLAGS:?run create-credentials}
     volumes:
       - ./cluster-config.yaml:/etc/flamestore/cluster.yaml:ro
       - *credentials
@@ -64,7 +63,7 @@ services:
 
   query-frontend:
     <<: *flamestore
-    command: -target=query-frontend -config.file=/etc/flamestore/cluster.yaml -config.expand-env ${FLAMESTORE_AUTH_FLAGS:- }
+    command: -target=query-frontend -config.file=/etc/flamestore/cluster.yaml -config.expand-env ${FLAMESTORE_AUTH_FLAGS:?run create-credentials}
     ports:
       - "${FLAMESTORE_LISTEN:-127.0.0.1}:4041:4040"
     volumes:
@@ -75,7 +74,7 @@ services:
   store-gateway:
     <<: *flamestore
     hostname: store-gateway
-    command: -target=store-gateway -config.file=/etc/flamestore/cluster.yaml -config.expand-env ${FLAMESTORE_AUTH_FLAGS:- }
+    command: -target=store-gateway -config.file=/etc/flamestore/cluster.yaml -config.expand-env ${FLAMESTORE_AUTH_FLAGS:?run create-credentials}
     volumes:
       - ./cluster-config.yaml:/etc/flamestore/cluster.yaml:ro
       - *credentials
@@ -84,7 +83,7 @@ services:
   compactor:
     <<: *flamestore
     hostname: compactor
-    command: -target=compactor -config.file=/etc/flamestore/cluster.yaml -config.expand-env ${FLAMESTORE_AUTH_FLAGS:- }
+    command: -target=compactor -config.file=/etc/flamestore/cluster.yaml -config.expand-env ${FLAMESTORE_AUTH_FLAGS:?run create-credentials}
     volumes:
       - ./cluster-config.yaml:/etc/flamestore/cluster.yaml:ro
       - *credentials
@@ -101,29 +100,27 @@ services:
       - s3:/buckets/flamestore
     restart: unless-stopped
 
+  # It has no login, so its port is not published. Grafana shows its metrics and alerts.
   prometheus:
     image: docker.io/prom/prometheus:v3.14.0
     command:
       - --config.file=/etc/prometheus/prometheus.yaml
       - --storage.tsdb.path=/prometheus
       - --storage.tsdb.retention.time=15d
-    ports:
-      - "127.0.0.1:9090:9090"
     volumes:
       - ../prometheus/cluster.yaml:/etc/prometheus/prometheus.yaml:ro
       - ../prometheus/rules:/etc/prometheus/rules:ro
-      - ${FLAMESTORE_AUTH_DIR:-./no-credentials}/monitor:/etc/prometheus/token:ro
+      - ./secrets/auth/monitor:/etc/prometheus/token:ro
       - prometheus:/prometheus
     restart: unless-stopped
 
   grafana:
     image: docker.io/grafana/grafana:12.4.10
     environment:
-      # Grafana has no login here, because only this machine can reach its port.
-      GF_AUTH_ANONYMOUS_ENABLED: "true"
-      GF_AUTH_ANONYMOUS_ORG_ROLE: Editor
+      # Grafana reads the password only when it creates its database.
+      GF_SECURITY_ADMIN_PASSWORD: ${GRAFANA_PASSWORD:?run create-credentials}
       FLAMESTORE_URL: http://query-frontend:4040
-      FLAMESTORE_TOKEN: ${FLAMESTORE_GRAFANA_TOKEN:-none}
+      FLAMESTORE_TOKEN: ${FLAMESTORE_GRAFANA_TOKEN:?run create-credentials}
       PROMETHEUS_URL: http://prometheus:9090
       GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH: /var/lib/grafana-dashboards/profiling.json
     ports:
@@ -131,7 +128,7 @@ services:
     volumes:
       - ../grafana/provisioning:/etc/grafana/provisioning:ro
       - ../grafana/dashboards:/var/lib/grafana-dashboards:ro
-      - grafana:/var/lib/grafana
+      - grafana-data:/var/lib/grafana
     depends_on: [query-frontend, prometheus]
     restart: unless-stopped
 
@@ -145,4 +142,4 @@ volumes:
   compactor:
   s3:
   prometheus:
-  grafana:
+  grafana-data:

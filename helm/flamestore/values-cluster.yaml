@@ -17,7 +17,7 @@ prometheusRule:
 pyroscope:
   structuredConfig:
     ingester:
-      # A push is acknowledged when it is in the bucket, so a lost volume loses nothing.
+      # Answers stay complete while an ingester is down. In return, pushes are refused while the bucket is down.
       log_copy: sync
     limits:
       retention_period: 30d

@@ -254,7 +254,10 @@ openShift: auto
 # README.md describes credentials and TLS.
 auth:
   # Requires a credential for each request. Creates the credentials writer, grafana, monitor and admin, and the secret of the cluster.
-  enabled: false
+  # `auto` is true, unless you set `open` or your own auth.file. It rejects an upgrade of an open release. false is the same as `open`.
+  enabled: auto
+  # Lets everybody who reaches the pods push, read and delete profiles. No effect with `enabled: true`.
+  open: false
   # A Secret with the keys writer, grafana, monitor, admin and cluster. Default: the chart creates one. Argo CD needs this value.
   existingSecret: ""
   # With multi-tenancy, the tenants of writer and grafana. Default: all.
@@ -345,7 +348,7 @@ dashboards:
     grafana_dashboard: "1"
   annotations: {}
 
-# A ConfigMap for the data source sidecar of Grafana.
+# For the data source sidecar of Grafana: a Secret with the token grafana, or a ConfigMap if the chart creates no tokens.
 dataSource:
   enabled: false
   name: Flamestore

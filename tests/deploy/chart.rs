@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use flamestore_tests::run::run;
 use flamestore_tests::tools;
+use regex::Regex;
 
 use super::{check, checkout, files, has};
 
@@ -40,11 +41,14 @@ fn the_rendered_chart_has_not_changed() {
     if !has("helm") {
         return;
     }
+    // Tokens are random. They become the word "random" in Base64.
+    let tokens = Regex::new(r"(?m)^(  (?:admin|cluster|grafana|monitor|writer|\S+-secret\.yaml)): \S{64,}$").unwrap();
     for (values, rendered) in cases() {
         let values = values.to_str().unwrap();
         run(&mut helm(&["lint", "--strict", ".", "--values", values]), LIMIT);
         let now =
             run(&mut helm(&["template", "profiles", ".", "--namespace", "observability", "--values", values]), LIMIT);
+        let now = tokens.replace_all(&now, "$1: cmFuZG9t").into_owned();
         if std::env::var_os("UPDATE_RENDERED").is_some() {
             fs::write(&rendered, &now).unwrap();
         }
@@ -93,11 +97,12 @@ fn unsafe_and_unknown_values_are_rejected() {
         ("minio.enabled=true", "this chart brings no object store"),
         ("pyroscope.image.repository=grafana/pyroscope", "is the image of Grafana Pyroscope"),
         ("pyroscope.persistence.existingClaim=a,architecture.microservices.enabled=true", "belongs to one pod"),
-        ("auth.existingSecret=a", "auth.existingSecret has no effect without auth.enabled"),
+        ("auth.open=true,auth.existingSecret=a", "auth.existingSecret has no effect without auth.enabled"),
         ("tls.issuerRef.name=a", "tls.issuerRef has no effect without tls.enabled"),
         ("auth.enabled=true,auth.tenants={a}", "requires pyroscope.structuredConfig.multitenancy_enabled"),
         ("auth.enabled=true,pyroscope.structuredConfig.auth.file=a", "move the entries of auth.file"),
         ("auth.enabled=true,auth.credentials[0].name=a,auth.credentials[1].name=a", "has the name a twice"),
+        ("ebpf.tenant=a", "ebpf.tenant is a: set pyroscope.structuredConfig.multitenancy_enabled"),
         ("auth.enable=true", "additional properties 'enable' not allowed"),
         ("pyroscope.replicas=2", "additional properties 'replicas' not allowed"),
         ("pyroscope.components.ingestor.replicaCount=2", "additional properties 'ingestor' not allowed"),

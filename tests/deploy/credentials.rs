@@ -14,6 +14,7 @@ use flamestore_tests::run::run;
 use flamestore_tests::{Client, Server, until};
 use serde_json::{Value, json};
 
+use super::installations::decoded;
 use super::installed::Installed;
 use super::values::Rendered;
 use super::{checkout, has, now_seconds, read};
@@ -97,14 +98,16 @@ fn the_script_for_compose_creates_credentials_and_keeps_them() {
     let flags = flags.trim_matches('\'').replace(AUTH_MOUNT, path("secrets/auth").to_str().unwrap());
     let server = Server::start(&flags.split(' ').collect::<Vec<_>>());
     check_roles(|| server.client(), &path("secrets/auth"));
+
+    assert!(variables.contains(&format!("\nGRAFANA_PASSWORD={}", text("secrets/grafana-password"))), "{variables}");
+    run(Command::new("sh").arg(path("script")).arg("--open"), LIMIT);
+    assert!(text(".env").contains("\nFLAMESTORE_AUTH_FLAGS='-auth.open=true'\n"));
 }
 
 /// Writes the keys of all rendered Secrets to a folder, as the projected volume does.
 fn mount_secrets(rendered: &Rendered, folder: &Path) {
     for (key, value) in rendered.all("Secret").iter().flat_map(|secret| secret["data"].as_object().unwrap()) {
-        fs::write(folder.join(key), value.as_str().unwrap()).unwrap();
-        let decoded = run(Command::new("base64").arg("--decode").arg(folder.join(key)), LIMIT);
-        fs::write(folder.join(key), decoded).unwrap();
+        fs::write(folder.join(key), decoded(value.as_str().unwrap())).unwrap();
     }
 }
 

@@ -6,6 +6,7 @@ use std::process::Command;
 
 use serde_json::{Value, json};
 
+use super::installations::decoded;
 use super::{checkout, has, read};
 
 const CHART: &str = "helm/flamestore";
@@ -50,6 +51,16 @@ impl Rendered {
         self.0.iter().filter(|object| object["kind"] == kind).collect()
     }
 
+    pub(super) fn named(&self, kind: &str, name: &str) -> &Value {
+        self.all(kind).into_iter().find(|object| object["metadata"]["name"] == name).expect(name)
+    }
+
+    /// Removes the tokens, which are random.
+    fn without_tokens(mut self) -> Rendered {
+        self.0.retain(|object| object["metadata"]["name"] != "flamestore-tokens");
+        self
+    }
+
     pub(super) fn pod(&self, component: &str) -> &Value {
         let mut pods = self.0.iter().map(|object| &object["spec"]["template"]);
         pods.find(|pod| pod["metadata"]["labels"]["app.kubernetes.io/component"] == component).expect(component)
@@ -59,7 +70,7 @@ impl Rendered {
         &self.pod(component)["spec"]["containers"][0]
     }
 
-    fn flag(&self, component: &str, name: &str) -> Vec<&str> {
+    pub(super) fn flag(&self, component: &str, name: &str) -> Vec<&str> {
         let args = self.container(component)["args"].as_array().unwrap();
         args.iter().filter_map(|arg| arg.as_str()?.strip_prefix(&format!("-{name}="))).collect()
     }
@@ -87,9 +98,9 @@ fn null_sections_get_their_defaults() {
         return;
     }
     let defaults = serde_saphyr::from_str(&read("helm/flamestore/values.yaml")).unwrap();
-    let expected = Rendered::of(&json!({}));
+    let expected = Rendered::of(&json!({})).without_tokens();
     for depth in 1..=4 {
-        assert_eq!(Rendered::of(&nulls(&defaults, depth)), expected, "depth {depth}");
+        assert_eq!(Rendered::of(&nulls(&defaults, depth)).without_tokens(), expected, "depth {depth}");
     }
     let configured = Rendered::single(&json!({"structuredConfig": {"server": null, "storage": null}}));
     assert_eq!(configured.container("all"), expected.container("all"));
@@ -165,7 +176,8 @@ fn the_chart_is_a_dependency_of_an_umbrella_chart() {
     package.arg("package").arg(checkout(CHART)).arg("--destination").arg(umbrella.path().join("charts"));
     assert!(package.output().unwrap().status.success());
     let values = json!({"global": {"region": "eu"}, "flamestore": {"enabled": true, "ingress": null}});
-    assert_eq!(Rendered::of_chart(umbrella.path(), &values).unwrap(), Rendered::of(&json!({})));
+    let rendered = Rendered::of_chart(umbrella.path(), &values).unwrap();
+    assert_eq!(rendered.without_tokens(), Rendered::of(&json!({})).without_tokens());
 }
 
 #[test]
@@ -270,10 +282,11 @@ fn the_values_for_openshift_leave_no_user_id() {
 }
 
 /// Returns the data source, and its headers as Grafana reads them: up to the first missing number.
-fn data_source(rendered: &Rendered) -> (Value, Vec<String>) {
-    let map = rendered.all("ConfigMap").into_iter().find(|map| map["metadata"]["name"] == "flamestore-datasource");
-    let text = map.unwrap()["data"].as_object().unwrap().values().next().unwrap().as_str().unwrap();
-    let file: Value = serde_saphyr::from_str(text).unwrap();
+pub(super) fn data_source(rendered: &Rendered) -> (Value, Vec<String>) {
+    let object = rendered.0.iter().find(|object| object["metadata"]["name"] == "flamestore-datasource").unwrap();
+    let stored = object["data"].as_object().unwrap().values().next().unwrap().as_str().unwrap();
+    let text = if object["kind"] == "Secret" { decoded(stored) } else { stored.to_owned() };
+    let file: Value = serde_saphyr::from_str(&text).unwrap();
     let source = &file["datasources"][0];
     let header = |number: usize| {
         let name = source["jsonData"][format!("httpHeaderName{number}")].as_str()?;

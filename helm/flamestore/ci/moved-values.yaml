@@ -1,4 +1,6 @@
-# Values for Grafana Pyroscope's chart: every key that it knows, without pyroscope.image.
+# Values for Grafana Pyroscope's chart: every key that it knows, without pyroscope.image. Its clients have no credentials.
+auth:
+  open: true
 global:
   imageRegistry: registry.example.com
 alloy:

@@ -131,10 +131,14 @@ each over the one before. Call with (dict "root" $ "role" "ingester").
 {{- include "flamestore.scheme" .root }}://{{ $host }}:{{ int .root.Values.pyroscope.service.port }}{{ include "flamestore.prefix" .root }}
 {{- end }}
 
+{{/* The server's setting multitenancy_enabled, or nothing. */}}
+{{- define "flamestore.multitenancy" -}}
+{{- include "flamestore.serverSetting" (dict "root" . "settings" .Values.pyroscope "flag" "auth.multitenancy-enabled" "key" "multitenancy_enabled") }}
+{{- end }}
+
 {{/* "true" if requests name their tenant. */}}
 {{- define "flamestore.hasTenants" -}}
-{{- $setting := dict "root" . "settings" .Values.pyroscope "flag" "auth.multitenancy-enabled" "key" "multitenancy_enabled" }}
-{{- if not (has (include "flamestore.serverSetting" $setting) (list "" "false")) }}true{{ end }}
+{{- if not (has (include "flamestore.multitenancy" .) (list "" "false")) }}true{{ end }}
 {{- end }}
 
 {{/* "true" if the pods are in Istio's ambient mesh. A lookup of the namespace's labels would need rights for the whole cluster. */}}
@@ -148,12 +152,16 @@ each over the one before. Call with (dict "root" $ "role" "ingester").
 {{- end }}
 
 {{/*
-"true" unless a cluster says that it has no Prometheus operator. Without a cluster everything is rendered: Helm then names the versions
-of its own library, among them one that no supported Kubernetes has.
+"true" if Helm renders without a cluster, as for `helm template` and Argo CD. It then names the API versions of its own library, among them
+one that no supported Kubernetes has.
 */}}
+{{- define "flamestore.isOffline" -}}
+{{- if .Capabilities.APIVersions.Has "apps/v1beta1" }}true{{ end }}
+{{- end }}
+
+{{/* "true" unless a cluster says that it has no Prometheus operator. */}}
 {{- define "flamestore.hasMonitoring" -}}
-{{- $versions := .Capabilities.APIVersions }}
-{{- if or ($versions.Has "monitoring.coreos.com/v1") ($versions.Has "apps/v1beta1") }}true{{ end }}
+{{- if or (.Capabilities.APIVersions.Has "monitoring.coreos.com/v1") (include "flamestore.isOffline" .) }}true{{ end }}
 {{- end }}
 
 {{/* "true" if there can be several pods, which then form a cluster. */}}

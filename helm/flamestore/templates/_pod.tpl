@@ -187,7 +187,7 @@ spec:
           - secret:
               name: {{ include "flamestore.tokensSecret" $root }}
           - secret:
-              name: {{ include "flamestore.fullname" $root }}-auth-file
+              name: {{ include "flamestore.authFileSecret" $root }}
     {{- end }}
     {{- if $root.Values.tls.enabled }}
     - name: flamestore-tls

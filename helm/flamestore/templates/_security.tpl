@@ -3,6 +3,11 @@
 {{- default (printf "%s-tokens" (include "flamestore.fullname" .)) .Values.auth.existingSecret }}
 {{- end }}
 
+{{/* The Secret with the credentials file. */}}
+{{- define "flamestore.authFileSecret" -}}
+{{- include "flamestore.fullname" . }}-auth-file
+{{- end }}
+
 {{/* The Secret with tls.crt, tls.key and ca.crt. */}}
 {{- define "flamestore.tlsSecret" -}}
 {{- default (printf "%s-tls" (include "flamestore.fullname" .)) .Values.tls.existingSecret }}
@@ -83,6 +88,9 @@ tls.cluster: {{ ternary .Values.tls.cluster "disabled" .Values.tls.enabled }}
 {{- if .Values.auth.enabled }}
 - -auth.file=/etc/flamestore-auth/credentials.yaml
 {{- end }}
+{{- if include "flamestore.isOpen" . }}
+- -auth.open=true
+{{- end }}
 {{- if ne (get $stages "auth.cluster") "disabled" }}
 - -cluster.secret-file=/etc/flamestore-auth/cluster
 - -cluster.secret-mode={{ .Values.auth.cluster }}
@@ -138,12 +146,22 @@ Call with (dict "root" $ "credential" "writer" "value" "ebpf.tenant" "tenant" $t
 {{- end }}
 {{- end }}
 {{- if and .Values.tls.existingSecret .Values.tls.issuerRef }}{{ fail "set tls.existingSecret or tls.issuerRef, not both" }}{{ end }}
-{{- $setting := dict "root" . "settings" .Values.pyroscope }}
-{{- if and .Values.auth.enabled (include "flamestore.serverSetting" (merge (dict "flag" "auth.file" "key" "auth.file") $setting)) }}
+{{- if and .Values.auth.enabled (include "flamestore.ownAuthFile" .) }}
 {{- fail "auth.enabled creates the credentials file: move the entries of auth.file to auth.credentials" }}
+{{- end }}
+{{- if and (include "flamestore.isCluster" .) (not .Values.auth.enabled) (not (include "flamestore.isOpen" .)) }}
+{{- if not (include "flamestore.serverSetting" (dict "root" . "settings" .Values.pyroscope "flag" "cluster.secret-file" "key" "cluster.secret_file")) }}
+{{- fail "several pods with your own auth.file need cluster.secret_file too: set that, or set auth.open=true, which lets every process join them" }}
+{{- end }}
 {{- end }}
 {{- if and .Values.discovery.tenants (not (include "flamestore.hasTenants" .)) }}
 {{- fail "discovery.tenants requires pyroscope.structuredConfig.multitenancy_enabled" }}
+{{- end }}
+{{- range $section := list "discovery" "requests" "ebpf" "dataSource" }}
+{{- $tenant := default "anonymous" (get $.Values $section).tenant }}
+{{- if and (ne $tenant "anonymous") (not (include "flamestore.multitenancy" $)) }}
+{{- fail (printf "%s.tenant is %s: set pyroscope.structuredConfig.multitenancy_enabled to true, or to false to ignore it" $section $tenant) }}
+{{- end }}
 {{- end }}
 {{- if and .Values.auth.tenants (not (include "flamestore.hasTenants" .)) }}
 {{- fail "auth.tenants requires pyroscope.structuredConfig.multitenancy_enabled" }}
@@ -184,8 +202,10 @@ Call with (dict "root" $ "running" $workload).
 {{- end -}}
 - name: FLAMESTORE_URL
   value: {{ include "flamestore.url" . }}
+{{- if include "flamestore.hasTenants" $root }}
 - name: FLAMESTORE_TENANT
   value: {{ toYaml $tenant }}
+{{- end }}
 {{- if $root.Values.auth.enabled }}
 - name: FLAMESTORE_TOKEN
   valueFrom:

@@ -4,14 +4,9 @@ to 1. So the field stays while Helm would remove it, and is never added: a rollb
 Call with (dict "root" $ "name" $name "settings" $settings "running" $workload).
 */}}
 {{- define "flamestore.keptReplicas" -}}
-{{- $autoscaler := dict }}
-{{- if and .root.Release.IsUpgrade (not .settings.autoscaling.external) }}
-{{- $autoscaler = lookup "autoscaling/v2" "HorizontalPodAutoscaler" .root.Release.Namespace .name }}
-{{- end }}
 {{- if .running }}
-{{- /* A workload without the annotation has a fixed number, unless a chart before 0.4 has given it an autoscaler. */}}
-{{- $isOld := dig "metadata" "labels" "helm.sh/chart" "" $autoscaler | regexMatch `-0\.[0-3]\.` }}
-{{- $state := dig "metadata" "annotations" "flamestore/replicas" (ternary "omitted" "kept" $isOld) .running }}
+{{- /* A workload without the annotation has a fixed number. */}}
+{{- $state := dig "metadata" "annotations" "flamestore/replicas" "kept" .running }}
 {{- /* With server-side apply, the field belongs to the autoscaler as soon as it has changed the number. */}}
 {{- range .running.metadata.managedFields }}
 {{- if and (eq .operation "Apply") (hasPrefix "helm" .manager) (not (hasKey (dig "fieldsV1" "f:spec" (dict) .) "f:replicas")) }}
@@ -19,8 +14,9 @@ Call with (dict "root" $ "name" $name "settings" $settings "running" $workload).
 {{- end }}
 {{- end }}
 {{- if eq $state "kept" }}{{ int .running.spec.replicas }}{{ end }}
-{{- else }}
+{{- else if and .root.Release.IsUpgrade (not .settings.autoscaling.external) }}
 {{- /* A workload that was deleted for a change of its volumes has left its pods. */}}
+{{- $autoscaler := lookup "autoscaling/v2" "HorizontalPodAutoscaler" .root.Release.Namespace .name }}
 {{- with dig "status" "desiredReplicas" 0 $autoscaler }}{{ int . }}{{ end }}
 {{- end }}
 {{- end }}

@@ -1,15 +1,16 @@
 {{/*
 Restores the defaults of values that are null. A section whose lines are all commented out is null, and Helm then drops its defaults.
-Each template calls this first.
+Then decides whether the release has credentials. Each template calls this first.
 */}}
 {{- define "flamestore.defaults" -}}
 {{- include "flamestore.restore" (dict "values" .Values "defaults" (.Files.Get "files/defaults.yaml" | fromYaml)) }}
+{{- include "flamestore.resolveAuth" . }}
 {{- end }}
 
 {{- define "flamestore.restore" -}}
 {{- /* For these keys and below them, null removes the default. */}}
 {{- $removable := list "podSecurityContext" "securityContext" "resources" "labels" "maxUnavailable" "targetCPUUtilizationPercentage"
-    "interval" "scrapeTimeout" }}
+    "interval" "scrapeTimeout" "open" }}
 {{- range $key, $default := .defaults }}
 {{- $value := index $.values $key }}
 {{- if has $key $removable }}

@@ -5,29 +5,30 @@
 apiVersion: v1
 kind: Secret
 metadata:
-  name: {{ include "flamestore.fullname" . }}-auth-file
+  name: {{ include "flamestore.authFileSecret" . }}
   namespace: {{ .Release.Namespace }}
   labels:
     {{- include "flamestore.labels" . | nindent 4 }}
 data:
   credentials.yaml: {{ include "flamestore.authFile" . | b64enc }}
 {{- if not .Values.auth.existingSecret }}
-{{- $name := include "flamestore.tokensSecret" . }}
-{{- $existing := lookup "v1" "Secret" .Release.Namespace $name | dig "data" (dict) }}
 ---
 apiVersion: v1
 kind: Secret
 metadata:
-  name: {{ $name }}
+  name: {{ include "flamestore.tokensSecret" . }}
   namespace: {{ .Release.Namespace }}
   labels:
     {{- include "flamestore.labels" . | nindent 4 }}
   annotations:
     # Clients have these tokens, so they outlive the release, like its volumes.
     helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false
+{{- if include "flamestore.isOffline" . }}
+# Each rendering without the cluster has new tokens. They must not replace those that the clients have: set auth.existingSecret.
+immutable: true
+{{- end }}
 data:
-  {{- range list "admin" "cluster" "grafana" "monitor" "writer" }}
-  {{ . }}: {{ get $existing . | default (randAlphaNum 48 | b64enc) | quote }}
-  {{- end }}
+  {{- include "flamestore.tokens" . | nindent 2 }}
 {{- end }}
 {{- end }}

@@ -6,10 +6,10 @@ metadata:
   name: profiles-pyroscope
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: pyroscope
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     team: "observability"
 spec:
@@ -42,10 +42,10 @@ metadata:
   name: profiles-pyroscope
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: pyroscope
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     team: "observability"
     app.kubernetes.io/component: all
@@ -65,10 +65,10 @@ metadata:
   name: profiles-pyroscope
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: pyroscope
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     team: "observability"
 automountServiceAccountToken: false
@@ -81,10 +81,10 @@ metadata:
   name: profiles-pyroscope-config
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: pyroscope
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     team: "observability"
 data:
@@ -107,10 +107,10 @@ metadata:
   name: profiles-pyroscope-overrides
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: pyroscope
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     team: "observability"
 data:
@@ -136,10 +136,10 @@ metadata:
   name: profiles-pyroscope
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: pyroscope
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     team: "observability"
     app.kubernetes.io/component: all
@@ -161,10 +161,10 @@ metadata:
   name: profiles-pyroscope-headless
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: pyroscope
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     team: "observability"
     app.kubernetes.io/component: all
@@ -195,10 +195,10 @@ metadata:
   name: profiles-pyroscope-memberlist
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: pyroscope
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     team: "observability"
     prometheus.io/service-monitor: "false"
@@ -224,10 +224,10 @@ metadata:
   name: profiles-read
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: pyroscope
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     team: "observability"
     prometheus.io/service-monitor: "false"
@@ -250,10 +250,10 @@ metadata:
   name: profiles-write
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: pyroscope
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     team: "observability"
     prometheus.io/service-monitor: "false"
@@ -276,10 +276,10 @@ metadata:
   name: profiles-pyroscope
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: pyroscope
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     team: "observability"
     app.kubernetes.io/component: all
@@ -319,7 +319,7 @@ spec:
       dnsPolicy: ClusterFirst
       containers:
         - name: flamestore
-          image: registry.example.com/flamestore:0.7.0
+          image: registry.example.com/flamestore:0.8.0-dev
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -335,6 +335,7 @@ spec:
             - -server.grpc-listen-port=9095
             - -server.graceful-shutdown-timeout=75s
             - -memberlist.bind-port=7946
+            - -auth.open=true
             - "-log.level=debug"
           env:
             - name: FLAMESTORE_URL
@@ -412,10 +413,10 @@ metadata:
   name: profiles-pyroscope
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: pyroscope
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     team: "observability"
 spec:
@@ -440,10 +441,10 @@ metadata:
   name: profiles-pyroscope
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: pyroscope
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     team: "observability"
     release: prometheus
@@ -500,7 +501,7 @@ spec:
       type: RuntimeDefault
   initContainers:
     - name: push
-      image: registry.example.com/flamestore:0.7.0
+      image: registry.example.com/flamestore:0.8.0-dev
       imagePullPolicy: IfNotPresent
       securityContext:
         allowPrivilegeEscalation: false
@@ -512,14 +513,12 @@ spec:
       env:
         - name: FLAMESTORE_URL
           value: http://profiles-pyroscope.observability.svc:4040
-        - name: FLAMESTORE_TENANT
-          value: helm-test
       volumeMounts:
         - name: profile
           mountPath: /profile
   containers:
     - name: query
-      image: registry.example.com/flamestore:0.7.0
+      image: registry.example.com/flamestore:0.8.0-dev
       imagePullPolicy: IfNotPresent
       securityContext:
         allowPrivilegeEscalation: false
@@ -531,8 +530,6 @@ spec:
       env:
         - name: FLAMESTORE_URL
           value: http://profiles-pyroscope.observability.svc:4040
-        - name: FLAMESTORE_TENANT
-          value: helm-test
   volumes:
     - name: profile
       downwardAPI:

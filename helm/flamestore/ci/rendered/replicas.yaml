@@ -6,10 +6,10 @@ metadata:
   name: profiles-flamestore
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
 spec:
   podSelector:
@@ -44,10 +44,10 @@ metadata:
   name: profiles-flamestore
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: all
 spec:
@@ -66,12 +66,54 @@ metadata:
   name: profiles-flamestore
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
 automountServiceAccountToken: false
+
+---
+# Source: flamestore/templates/credentials.yaml
+# The pods reload this file, so a change needs no restart.
+apiVersion: v1
+kind: Secret
+metadata:
+  name: profiles-flamestore-auth-file
+  namespace: observability
+  labels:
+    helm.sh/chart: flamestore-0.8.0-dev
+    app.kubernetes.io/name: flamestore
+    app.kubernetes.io/instance: profiles
+    app.kubernetes.io/version: "0.8.0-dev"
+    app.kubernetes.io/managed-by: Helm
+data:
+  credentials.yaml: Y3JlZGVudGlhbHM6Ci0gYWxsX3RlbmFudHM6IHRydWUKICBuYW1lOiBhZG1pbgogIHJvbGVzOgogIC0gYWRtaW4KICBzZWNyZXRzOgogIC0gZmlsZTogYWRtaW4KLSBhbGxfdGVuYW50czogdHJ1ZQogIG5hbWU6IGdyYWZhbmEKICByb2xlczoKICAtIHJlYWRlcgogIHNlY3JldHM6CiAgLSBmaWxlOiBncmFmYW5hCi0gbmFtZTogbW9uaXRvcgogIHJvbGVzOgogIC0gbW9uaXRvcgogIHNlY3JldHM6CiAgLSBmaWxlOiBtb25pdG9yCi0gYWxsX3RlbmFudHM6IHRydWUKICBuYW1lOiB3cml0ZXIKICByb2xlczoKICAtIHdyaXRlcgogIHNlY3JldHM6CiAgLSBmaWxlOiB3cml0ZXI=
+---
+# Source: flamestore/templates/credentials.yaml
+apiVersion: v1
+kind: Secret
+metadata:
+  name: profiles-flamestore-tokens
+  namespace: observability
+  labels:
+    helm.sh/chart: flamestore-0.8.0-dev
+    app.kubernetes.io/name: flamestore
+    app.kubernetes.io/instance: profiles
+    app.kubernetes.io/version: "0.8.0-dev"
+    app.kubernetes.io/managed-by: Helm
+  annotations:
+    # Clients have these tokens, so they outlive the release, like its volumes.
+    helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false
+# Each rendering without the cluster has new tokens. They must not replace those that the clients have: set auth.existingSecret.
+immutable: true
+data:
+  admin: cmFuZG9t
+  cluster: cmFuZG9t
+  grafana: cmFuZG9t
+  monitor: cmFuZG9t
+  writer: cmFuZG9t
 
 ---
 # Source: flamestore/templates/config.yaml
@@ -81,10 +123,10 @@ metadata:
   name: profiles-flamestore-config
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
 data:
   config.yaml: |
@@ -109,10 +151,10 @@ metadata:
   name: profiles-flamestore-overrides
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
 data:
   overrides.yaml: |
@@ -126,10 +168,10 @@ metadata:
   name: profiles-flamestore
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: all
 spec:
@@ -152,10 +194,10 @@ metadata:
   name: profiles-flamestore-headless
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: all
     # Prometheus finds each pod by the other Service.
@@ -183,10 +225,10 @@ metadata:
   name: profiles-flamestore-memberlist
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     prometheus.io/service-monitor: "false"
 spec:
@@ -211,10 +253,10 @@ metadata:
   name: profiles-flamestore
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: all
 spec:
@@ -232,6 +274,7 @@ spec:
     metadata:
       annotations:
         checksum/config: 98a9665234203df92b8119a70d6017a7b3e93ca6c111a6b037be296c7d66a06a
+        flamestore/auth.cluster: require
       labels:
         app.kubernetes.io/name: flamestore
         app.kubernetes.io/instance: profiles
@@ -251,7 +294,7 @@ spec:
       dnsPolicy: ClusterFirst
       containers:
         - name: flamestore
-          image: flamestore:0.7.0
+          image: flamestore:0.8.0-dev
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -270,6 +313,9 @@ spec:
             - -memberlist.cluster-label=observability-profiles-flamestore
             - -memberlist.join=dns+profiles-flamestore-memberlist.observability.svc.cluster.local.:7946
             - -ingester.availability-zone=$(AVAILABILITY_ZONE)
+            - -auth.file=/etc/flamestore-auth/credentials.yaml
+            - -cluster.secret-file=/etc/flamestore-auth/cluster
+            - -cluster.secret-mode=require
             - "-config.expand-env=true"
             - "-distributor.otlp-grpc-endpoint=0.0.0.0:4317"
           env:
@@ -323,6 +369,9 @@ spec:
               readOnly: true
             - name: data
               mountPath: /data
+            - name: flamestore-auth
+              mountPath: /etc/flamestore-auth
+              readOnly: true
       volumes:
         - name: config
           configMap:
@@ -330,6 +379,13 @@ spec:
         - name: overrides
           configMap:
             name: profiles-flamestore-overrides
+        - name: flamestore-auth
+          projected:
+            sources:
+              - secret:
+                  name: profiles-flamestore-tokens
+              - secret:
+                  name: profiles-flamestore-auth-file
       topologySpreadConstraints:
         - labelSelector:
             matchLabels:
@@ -391,7 +447,7 @@ spec:
       type: RuntimeDefault
   initContainers:
     - name: push
-      image: flamestore:0.7.0
+      image: flamestore:0.8.0-dev
       imagePullPolicy: IfNotPresent
       securityContext:
         allowPrivilegeEscalation: false
@@ -403,14 +459,17 @@ spec:
       env:
         - name: FLAMESTORE_URL
           value: http://profiles-flamestore.observability.svc:4040
-        - name: FLAMESTORE_TENANT
-          value: helm-test
+        - name: FLAMESTORE_TOKEN
+          valueFrom:
+            secretKeyRef:
+              name: profiles-flamestore-tokens
+              key: writer
       volumeMounts:
         - name: profile
           mountPath: /profile
   containers:
     - name: query
-      image: flamestore:0.7.0
+      image: flamestore:0.8.0-dev
       imagePullPolicy: IfNotPresent
       securityContext:
         allowPrivilegeEscalation: false
@@ -422,8 +481,11 @@ spec:
       env:
         - name: FLAMESTORE_URL
           value: http://profiles-flamestore.observability.svc:4040
-        - name: FLAMESTORE_TENANT
-          value: helm-test
+        - name: FLAMESTORE_TOKEN
+          valueFrom:
+            secretKeyRef:
+              name: profiles-flamestore-tokens
+              key: grafana
   volumes:
     - name: profile
       downwardAPI:

@@ -6,10 +6,10 @@ metadata:
   name: profiles-flamestore
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
 spec:
   podSelector:
@@ -48,10 +48,10 @@ metadata:
   name: profiles-flamestore-compactor
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: compactor
 spec:
@@ -69,10 +69,10 @@ metadata:
   name: profiles-flamestore-distributor
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: distributor
 spec:
@@ -90,10 +90,10 @@ metadata:
   name: profiles-flamestore-ingester
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: ingester
 spec:
@@ -111,10 +111,10 @@ metadata:
   name: profiles-flamestore-querier
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: querier
 spec:
@@ -132,10 +132,10 @@ metadata:
   name: profiles-flamestore-query-frontend
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: query-frontend
 spec:
@@ -153,10 +153,10 @@ metadata:
   name: profiles-flamestore-store-gateway
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: store-gateway
 spec:
@@ -175,12 +175,54 @@ metadata:
   name: profiles-flamestore
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
 automountServiceAccountToken: false
+
+---
+# Source: flamestore/templates/credentials.yaml
+# The pods reload this file, so a change needs no restart.
+apiVersion: v1
+kind: Secret
+metadata:
+  name: profiles-flamestore-auth-file
+  namespace: observability
+  labels:
+    helm.sh/chart: flamestore-0.8.0-dev
+    app.kubernetes.io/name: flamestore
+    app.kubernetes.io/instance: profiles
+    app.kubernetes.io/version: "0.8.0-dev"
+    app.kubernetes.io/managed-by: Helm
+data:
+  credentials.yaml: Y3JlZGVudGlhbHM6Ci0gYWxsX3RlbmFudHM6IHRydWUKICBuYW1lOiBhZG1pbgogIHJvbGVzOgogIC0gYWRtaW4KICBzZWNyZXRzOgogIC0gZmlsZTogYWRtaW4KLSBhbGxfdGVuYW50czogdHJ1ZQogIG5hbWU6IGdyYWZhbmEKICByb2xlczoKICAtIHJlYWRlcgogIHNlY3JldHM6CiAgLSBmaWxlOiBncmFmYW5hCi0gbmFtZTogbW9uaXRvcgogIHJvbGVzOgogIC0gbW9uaXRvcgogIHNlY3JldHM6CiAgLSBmaWxlOiBtb25pdG9yCi0gYWxsX3RlbmFudHM6IHRydWUKICBuYW1lOiB3cml0ZXIKICByb2xlczoKICAtIHdyaXRlcgogIHNlY3JldHM6CiAgLSBmaWxlOiB3cml0ZXI=
+---
+# Source: flamestore/templates/credentials.yaml
+apiVersion: v1
+kind: Secret
+metadata:
+  name: profiles-flamestore-tokens
+  namespace: observability
+  labels:
+    helm.sh/chart: flamestore-0.8.0-dev
+    app.kubernetes.io/name: flamestore
+    app.kubernetes.io/instance: profiles
+    app.kubernetes.io/version: "0.8.0-dev"
+    app.kubernetes.io/managed-by: Helm
+  annotations:
+    # Clients have these tokens, so they outlive the release, like its volumes.
+    helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false
+# Each rendering without the cluster has new tokens. They must not replace those that the clients have: set auth.existingSecret.
+immutable: true
+data:
+  admin: cmFuZG9t
+  cluster: cmFuZG9t
+  grafana: cmFuZG9t
+  monitor: cmFuZG9t
+  writer: cmFuZG9t
 
 ---
 # Source: flamestore/templates/config.yaml
@@ -190,10 +232,10 @@ metadata:
   name: profiles-flamestore-config
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
 data:
   config.yaml: |
@@ -218,10 +260,10 @@ metadata:
   name: profiles-flamestore-overrides
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
 data:
   overrides.yaml: |
@@ -235,10 +277,10 @@ metadata:
   name: profiles-flamestore-compactor
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: compactor
 spec:
@@ -259,10 +301,10 @@ metadata:
   name: profiles-flamestore-compactor-headless
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: compactor
     # Prometheus finds each pod by the other Service.
@@ -290,10 +332,10 @@ metadata:
   name: profiles-flamestore-distributor
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: distributor
 spec:
@@ -314,10 +356,10 @@ metadata:
   name: profiles-flamestore-distributor-headless
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: distributor
     # Prometheus finds each pod by the other Service.
@@ -345,10 +387,10 @@ metadata:
   name: profiles-flamestore-ingester
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: ingester
 spec:
@@ -369,10 +411,10 @@ metadata:
   name: profiles-flamestore-ingester-headless
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: ingester
     # Prometheus finds each pod by the other Service.
@@ -400,10 +442,10 @@ metadata:
   name: profiles-flamestore-querier
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: querier
 spec:
@@ -424,10 +466,10 @@ metadata:
   name: profiles-flamestore-querier-headless
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: querier
     # Prometheus finds each pod by the other Service.
@@ -455,10 +497,10 @@ metadata:
   name: profiles-flamestore-query-frontend
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: query-frontend
 spec:
@@ -479,10 +521,10 @@ metadata:
   name: profiles-flamestore-query-frontend-headless
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: query-frontend
     # Prometheus finds each pod by the other Service.
@@ -510,10 +552,10 @@ metadata:
   name: profiles-flamestore-store-gateway
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: store-gateway
 spec:
@@ -534,10 +576,10 @@ metadata:
   name: profiles-flamestore-store-gateway-headless
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: store-gateway
     # Prometheus finds each pod by the other Service.
@@ -565,10 +607,10 @@ metadata:
   name: profiles-flamestore-memberlist
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     prometheus.io/service-monitor: "false"
 spec:
@@ -593,10 +635,10 @@ metadata:
   name: profiles-flamestore-distributor
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: distributor
 spec:
@@ -615,6 +657,7 @@ spec:
     metadata:
       annotations:
         checksum/config: 98a9665234203df92b8119a70d6017a7b3e93ca6c111a6b037be296c7d66a06a
+        flamestore/auth.cluster: require
       labels:
         app.kubernetes.io/name: flamestore
         app.kubernetes.io/instance: profiles
@@ -634,7 +677,7 @@ spec:
       dnsPolicy: ClusterFirst
       containers:
         - name: distributor
-          image: flamestore:0.7.0
+          image: flamestore:0.8.0-dev
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -653,6 +696,9 @@ spec:
             - -memberlist.cluster-label=observability-profiles-flamestore
             - -memberlist.join=dns+profiles-flamestore-memberlist.observability.svc.cluster.local.:7946
             - -ingester.availability-zone=$(AVAILABILITY_ZONE)
+            - -auth.file=/etc/flamestore-auth/credentials.yaml
+            - -cluster.secret-file=/etc/flamestore-auth/cluster
+            - -cluster.secret-mode=require
             - "-config.expand-env=true"
           env:
             - name: FLAMESTORE_URL
@@ -705,6 +751,9 @@ spec:
               readOnly: true
             - name: data
               mountPath: /data
+            - name: flamestore-auth
+              mountPath: /etc/flamestore-auth
+              readOnly: true
       volumes:
         - name: config
           configMap:
@@ -714,6 +763,13 @@ spec:
             name: profiles-flamestore-overrides
         - name: data
           emptyDir: {}
+        - name: flamestore-auth
+          projected:
+            sources:
+              - secret:
+                  name: profiles-flamestore-tokens
+              - secret:
+                  name: profiles-flamestore-auth-file
       topologySpreadConstraints:
         - labelSelector:
             matchLabels:
@@ -739,10 +795,10 @@ metadata:
   name: profiles-flamestore-querier
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: querier
 spec:
@@ -761,6 +817,7 @@ spec:
     metadata:
       annotations:
         checksum/config: 98a9665234203df92b8119a70d6017a7b3e93ca6c111a6b037be296c7d66a06a
+        flamestore/auth.cluster: require
       labels:
         app.kubernetes.io/name: flamestore
         app.kubernetes.io/instance: profiles
@@ -780,7 +837,7 @@ spec:
       dnsPolicy: ClusterFirst
       containers:
         - name: querier
-          image: flamestore:0.7.0
+          image: flamestore:0.8.0-dev
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -799,6 +856,9 @@ spec:
             - -memberlist.cluster-label=observability-profiles-flamestore
             - -memberlist.join=dns+profiles-flamestore-memberlist.observability.svc.cluster.local.:7946
             - -ingester.availability-zone=$(AVAILABILITY_ZONE)
+            - -auth.file=/etc/flamestore-auth/credentials.yaml
+            - -cluster.secret-file=/etc/flamestore-auth/cluster
+            - -cluster.secret-mode=require
             - "-config.expand-env=true"
           env:
             - name: FLAMESTORE_URL
@@ -851,6 +911,9 @@ spec:
               readOnly: true
             - name: data
               mountPath: /data
+            - name: flamestore-auth
+              mountPath: /etc/flamestore-auth
+              readOnly: true
       volumes:
         - name: config
           configMap:
@@ -860,6 +923,13 @@ spec:
             name: profiles-flamestore-overrides
         - name: data
           emptyDir: {}
+        - name: flamestore-auth
+          projected:
+            sources:
+              - secret:
+                  name: profiles-flamestore-tokens
+              - secret:
+                  name: profiles-flamestore-auth-file
       topologySpreadConstraints:
         - labelSelector:
             matchLabels:
@@ -885,10 +955,10 @@ metadata:
   name: profiles-flamestore-query-frontend
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: query-frontend
 spec:
@@ -907,6 +977,7 @@ spec:
     metadata:
       annotations:
         checksum/config: 98a9665234203df92b8119a70d6017a7b3e93ca6c111a6b037be296c7d66a06a
+        flamestore/auth.cluster: require
       labels:
         app.kubernetes.io/name: flamestore
         app.kubernetes.io/instance: profiles
@@ -926,7 +997,7 @@ spec:
       dnsPolicy: ClusterFirst
       containers:
         - name: query-frontend
-          image: flamestore:0.7.0
+          image: flamestore:0.8.0-dev
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -945,6 +1016,9 @@ spec:
             - -memberlist.cluster-label=observability-profiles-flamestore
             - -memberlist.join=dns+profiles-flamestore-memberlist.observability.svc.cluster.local.:7946
             - -ingester.availability-zone=$(AVAILABILITY_ZONE)
+            - -auth.file=/etc/flamestore-auth/credentials.yaml
+            - -cluster.secret-file=/etc/flamestore-auth/cluster
+            - -cluster.secret-mode=require
             - "-config.expand-env=true"
           env:
             - name: FLAMESTORE_URL
@@ -997,6 +1071,9 @@ spec:
               readOnly: true
             - name: data
               mountPath: /data
+            - name: flamestore-auth
+              mountPath: /etc/flamestore-auth
+              readOnly: true
       volumes:
         - name: config
           configMap:
@@ -1006,6 +1083,13 @@ spec:
             name: profiles-flamestore-overrides
         - name: data
           emptyDir: {}
+        - name: flamestore-auth
+          projected:
+            sources:
+              - secret:
+                  name: profiles-flamestore-tokens
+              - secret:
+                  name: profiles-flamestore-auth-file
       topologySpreadConstraints:
         - labelSelector:
             matchLabels:
@@ -1031,10 +1115,10 @@ metadata:
   name: profiles-flamestore-compactor
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: compactor
 spec:
@@ -1052,6 +1136,7 @@ spec:
     metadata:
       annotations:
         checksum/config: 98a9665234203df92b8119a70d6017a7b3e93ca6c111a6b037be296c7d66a06a
+        flamestore/auth.cluster: require
       labels:
         app.kubernetes.io/name: flamestore
         app.kubernetes.io/instance: profiles
@@ -1071,7 +1156,7 @@ spec:
       dnsPolicy: ClusterFirst
       containers:
         - name: compactor
-          image: flamestore:0.7.0
+          image: flamestore:0.8.0-dev
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -1090,6 +1175,9 @@ spec:
             - -memberlist.cluster-label=observability-profiles-flamestore
             - -memberlist.join=dns+profiles-flamestore-memberlist.observability.svc.cluster.local.:7946
             - -ingester.availability-zone=$(AVAILABILITY_ZONE)
+            - -auth.file=/etc/flamestore-auth/credentials.yaml
+            - -cluster.secret-file=/etc/flamestore-auth/cluster
+            - -cluster.secret-mode=require
             - "-config.expand-env=true"
           env:
             - name: FLAMESTORE_URL
@@ -1142,6 +1230,9 @@ spec:
               readOnly: true
             - name: data
               mountPath: /data
+            - name: flamestore-auth
+              mountPath: /etc/flamestore-auth
+              readOnly: true
       volumes:
         - name: config
           configMap:
@@ -1149,6 +1240,13 @@ spec:
         - name: overrides
           configMap:
             name: profiles-flamestore-overrides
+        - name: flamestore-auth
+          projected:
+            sources:
+              - secret:
+                  name: profiles-flamestore-tokens
+              - secret:
+                  name: profiles-flamestore-auth-file
       topologySpreadConstraints:
         - labelSelector:
             matchLabels:
@@ -1185,10 +1283,10 @@ metadata:
   name: profiles-flamestore-ingester
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: ingester
 spec:
@@ -1206,6 +1304,7 @@ spec:
     metadata:
       annotations:
         checksum/config: 98a9665234203df92b8119a70d6017a7b3e93ca6c111a6b037be296c7d66a06a
+        flamestore/auth.cluster: require
       labels:
         app.kubernetes.io/name: flamestore
         app.kubernetes.io/instance: profiles
@@ -1225,7 +1324,7 @@ spec:
       dnsPolicy: ClusterFirst
       containers:
         - name: ingester
-          image: flamestore:0.7.0
+          image: flamestore:0.8.0-dev
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -1244,6 +1343,9 @@ spec:
             - -memberlist.cluster-label=observability-profiles-flamestore
             - -memberlist.join=dns+profiles-flamestore-memberlist.observability.svc.cluster.local.:7946
             - -ingester.availability-zone=$(AVAILABILITY_ZONE)
+            - -auth.file=/etc/flamestore-auth/credentials.yaml
+            - -cluster.secret-file=/etc/flamestore-auth/cluster
+            - -cluster.secret-mode=require
             - "-config.expand-env=true"
           env:
             - name: FLAMESTORE_URL
@@ -1296,6 +1398,9 @@ spec:
               readOnly: true
             - name: data
               mountPath: /data
+            - name: flamestore-auth
+              mountPath: /etc/flamestore-auth
+              readOnly: true
       volumes:
         - name: config
           configMap:
@@ -1303,6 +1408,13 @@ spec:
         - name: overrides
           configMap:
             name: profiles-flamestore-overrides
+        - name: flamestore-auth
+          projected:
+            sources:
+              - secret:
+                  name: profiles-flamestore-tokens
+              - secret:
+                  name: profiles-flamestore-auth-file
       topologySpreadConstraints:
         - labelSelector:
             matchLabels:
@@ -1339,10 +1451,10 @@ metadata:
   name: profiles-flamestore-store-gateway
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: store-gateway
 spec:
@@ -1360,6 +1472,7 @@ spec:
     metadata:
       annotations:
         checksum/config: 98a9665234203df92b8119a70d6017a7b3e93ca6c111a6b037be296c7d66a06a
+        flamestore/auth.cluster: require
       labels:
         app.kubernetes.io/name: flamestore
         app.kubernetes.io/instance: profiles
@@ -1379,7 +1492,7 @@ spec:
       dnsPolicy: ClusterFirst
       containers:
         - name: store-gateway
-          image: flamestore:0.7.0
+          image: flamestore:0.8.0-dev
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -1398,6 +1511,9 @@ spec:
             - -memberlist.cluster-label=observability-profiles-flamestore
             - -memberlist.join=dns+profiles-flamestore-memberlist.observability.svc.cluster.local.:7946
             - -ingester.availability-zone=$(AVAILABILITY_ZONE)
+            - -auth.file=/etc/flamestore-auth/credentials.yaml
+            - -cluster.secret-file=/etc/flamestore-auth/cluster
+            - -cluster.secret-mode=require
             - "-config.expand-env=true"
           env:
             - name: FLAMESTORE_URL
@@ -1450,6 +1566,9 @@ spec:
               readOnly: true
             - name: data
               mountPath: /data
+            - name: flamestore-auth
+              mountPath: /etc/flamestore-auth
+              readOnly: true
       volumes:
         - name: config
           configMap:
@@ -1457,6 +1576,13 @@ spec:
         - name: overrides
           configMap:
             name: profiles-flamestore-overrides
+        - name: flamestore-auth
+          projected:
+            sources:
+              - secret:
+                  name: profiles-flamestore-tokens
+              - secret:
+                  name: profiles-flamestore-auth-file
       topologySpreadConstraints:
         - labelSelector:
             matchLabels:
@@ -1494,10 +1620,10 @@ metadata:
   name: profiles-flamestore
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
   annotations:
     nginx.ingress.kubernetes.io/proxy-body-size: 256m
@@ -1617,7 +1743,7 @@ spec:
       type: RuntimeDefault
   initContainers:
     - name: push
-      image: flamestore:0.7.0
+      image: flamestore:0.8.0-dev
       imagePullPolicy: IfNotPresent
       securityContext:
         allowPrivilegeEscalation: false
@@ -1629,14 +1755,17 @@ spec:
       env:
         - name: FLAMESTORE_URL
           value: http://profiles-flamestore-distributor.observability.svc:4040
-        - name: FLAMESTORE_TENANT
-          value: helm-test
+        - name: FLAMESTORE_TOKEN
+          valueFrom:
+            secretKeyRef:
+              name: profiles-flamestore-tokens
+              key: writer
       volumeMounts:
         - name: profile
           mountPath: /profile
   containers:
     - name: query
-      image: flamestore:0.7.0
+      image: flamestore:0.8.0-dev
       imagePullPolicy: IfNotPresent
       securityContext:
         allowPrivilegeEscalation: false
@@ -1648,8 +1777,11 @@ spec:
       env:
         - name: FLAMESTORE_URL
           value: http://profiles-flamestore-query-frontend.observability.svc:4040
-        - name: FLAMESTORE_TENANT
-          value: helm-test
+        - name: FLAMESTORE_TOKEN
+          valueFrom:
+            secretKeyRef:
+              name: profiles-flamestore-tokens
+              key: grafana
   volumes:
     - name: profile
       downwardAPI:

@@ -6,10 +6,10 @@ metadata:
   name: profiles
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
 spec:
   podSelector:
@@ -41,10 +41,10 @@ metadata:
   name: profiles
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: all
 spec:
@@ -63,12 +63,54 @@ metadata:
   name: profiles
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
 automountServiceAccountToken: false
+
+---
+# Source: flamestore/templates/credentials.yaml
+# The pods reload this file, so a change needs no restart.
+apiVersion: v1
+kind: Secret
+metadata:
+  name: profiles-auth-file
+  namespace: observability
+  labels:
+    helm.sh/chart: flamestore-0.8.0-dev
+    app.kubernetes.io/name: flamestore
+    app.kubernetes.io/instance: profiles
+    app.kubernetes.io/version: "0.8.0-dev"
+    app.kubernetes.io/managed-by: Helm
+data:
+  credentials.yaml: Y3JlZGVudGlhbHM6Ci0gYWxsX3RlbmFudHM6IHRydWUKICBuYW1lOiBhZG1pbgogIHJvbGVzOgogIC0gYWRtaW4KICBzZWNyZXRzOgogIC0gZmlsZTogYWRtaW4KLSBhbGxfdGVuYW50czogdHJ1ZQogIG5hbWU6IGdyYWZhbmEKICByb2xlczoKICAtIHJlYWRlcgogIHNlY3JldHM6CiAgLSBmaWxlOiBncmFmYW5hCi0gbmFtZTogbW9uaXRvcgogIHJvbGVzOgogIC0gbW9uaXRvcgogIHNlY3JldHM6CiAgLSBmaWxlOiBtb25pdG9yCi0gYWxsX3RlbmFudHM6IHRydWUKICBuYW1lOiB3cml0ZXIKICByb2xlczoKICAtIHdyaXRlcgogIHNlY3JldHM6CiAgLSBmaWxlOiB3cml0ZXI=
+---
+# Source: flamestore/templates/credentials.yaml
+apiVersion: v1
+kind: Secret
+metadata:
+  name: profiles-tokens
+  namespace: observability
+  labels:
+    helm.sh/chart: flamestore-0.8.0-dev
+    app.kubernetes.io/name: flamestore
+    app.kubernetes.io/instance: profiles
+    app.kubernetes.io/version: "0.8.0-dev"
+    app.kubernetes.io/managed-by: Helm
+  annotations:
+    # Clients have these tokens, so they outlive the release, like its volumes.
+    helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false
+# Each rendering without the cluster has new tokens. They must not replace those that the clients have: set auth.existingSecret.
+immutable: true
+data:
+  admin: cmFuZG9t
+  cluster: cmFuZG9t
+  grafana: cmFuZG9t
+  monitor: cmFuZG9t
+  writer: cmFuZG9t
 
 ---
 # Source: flamestore/templates/config.yaml
@@ -78,10 +120,10 @@ metadata:
   name: profiles-config
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
 data:
   config.yaml: |
@@ -106,10 +148,10 @@ metadata:
   name: profiles-overrides
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
 data:
   overrides.yaml: |
@@ -132,10 +174,10 @@ metadata:
   name: profiles
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: all
 spec:
@@ -156,10 +198,10 @@ metadata:
   name: profiles-headless
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: all
     # Prometheus finds each pod by the other Service.
@@ -187,10 +229,10 @@ metadata:
   name: profiles-memberlist
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     prometheus.io/service-monitor: "false"
 spec:
@@ -215,10 +257,10 @@ metadata:
   name: profiles
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: all
 spec:
@@ -236,6 +278,7 @@ spec:
     metadata:
       annotations:
         checksum/config: fa68e71456b542b143d28036b50ac05158b886792989b9927cfd14c3eb14d326
+        flamestore/auth.cluster: require
       labels:
         app.kubernetes.io/name: flamestore
         app.kubernetes.io/instance: profiles
@@ -255,7 +298,7 @@ spec:
       dnsPolicy: ClusterFirst
       containers:
         - name: flamestore
-          image: mirror.example.com/flamestore:0.7.0
+          image: mirror.example.com/flamestore:0.8.0-dev
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -271,6 +314,9 @@ spec:
             - -server.grpc-listen-port=9095
             - -server.graceful-shutdown-timeout=75s
             - -memberlist.bind-port=7946
+            - -auth.file=/etc/flamestore-auth/credentials.yaml
+            - -cluster.secret-file=/etc/flamestore-auth/cluster
+            - -cluster.secret-mode=require
             - "-config.expand-env=true"
           env:
             - name: FLAMESTORE_URL
@@ -320,6 +366,9 @@ spec:
               readOnly: true
             - name: data
               mountPath: /data
+            - name: flamestore-auth
+              mountPath: /etc/flamestore-auth
+              readOnly: true
       volumes:
         - name: config
           configMap:
@@ -327,6 +376,13 @@ spec:
         - name: overrides
           configMap:
             name: profiles-overrides
+        - name: flamestore-auth
+          projected:
+            sources:
+              - secret:
+                  name: profiles-tokens
+              - secret:
+                  name: profiles-auth-file
   volumeClaimTemplates:
     - apiVersion: v1
       kind: PersistentVolumeClaim
@@ -372,7 +428,7 @@ spec:
       type: RuntimeDefault
   initContainers:
     - name: push
-      image: mirror.example.com/flamestore:0.7.0
+      image: mirror.example.com/flamestore:0.8.0-dev
       imagePullPolicy: IfNotPresent
       securityContext:
         allowPrivilegeEscalation: false
@@ -386,12 +442,17 @@ spec:
           value: http://profiles.observability.svc:4040
         - name: FLAMESTORE_TENANT
           value: helm-test
+        - name: FLAMESTORE_TOKEN
+          valueFrom:
+            secretKeyRef:
+              name: profiles-tokens
+              key: writer
       volumeMounts:
         - name: profile
           mountPath: /profile
   containers:
     - name: query
-      image: mirror.example.com/flamestore:0.7.0
+      image: mirror.example.com/flamestore:0.8.0-dev
       imagePullPolicy: IfNotPresent
       securityContext:
         allowPrivilegeEscalation: false
@@ -405,6 +466,11 @@ spec:
           value: http://profiles.observability.svc:4040
         - name: FLAMESTORE_TENANT
           value: helm-test
+        - name: FLAMESTORE_TOKEN
+          valueFrom:
+            secretKeyRef:
+              name: profiles-tokens
+              key: grafana
   volumes:
     - name: profile
       downwardAPI:

@@ -6,10 +6,10 @@ metadata:
   name: profiles-flamestore
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
 spec:
   podSelector:
@@ -41,10 +41,10 @@ metadata:
   name: profiles-flamestore
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: all
 spec:
@@ -63,12 +63,73 @@ metadata:
   name: profiles-flamestore
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
 automountServiceAccountToken: false
+
+---
+# Source: flamestore/templates/credentials.yaml
+# The pods reload this file, so a change needs no restart.
+apiVersion: v1
+kind: Secret
+metadata:
+  name: profiles-flamestore-auth-file
+  namespace: observability
+  labels:
+    helm.sh/chart: flamestore-0.8.0-dev
+    app.kubernetes.io/name: flamestore
+    app.kubernetes.io/instance: profiles
+    app.kubernetes.io/version: "0.8.0-dev"
+    app.kubernetes.io/managed-by: Helm
+data:
+  credentials.yaml: Y3JlZGVudGlhbHM6Ci0gYWxsX3RlbmFudHM6IHRydWUKICBuYW1lOiBhZG1pbgogIHJvbGVzOgogIC0gYWRtaW4KICBzZWNyZXRzOgogIC0gZmlsZTogYWRtaW4KLSBhbGxfdGVuYW50czogdHJ1ZQogIG5hbWU6IGdyYWZhbmEKICByb2xlczoKICAtIHJlYWRlcgogIHNlY3JldHM6CiAgLSBmaWxlOiBncmFmYW5hCi0gbmFtZTogbW9uaXRvcgogIHJvbGVzOgogIC0gbW9uaXRvcgogIHNlY3JldHM6CiAgLSBmaWxlOiBtb25pdG9yCi0gYWxsX3RlbmFudHM6IHRydWUKICBuYW1lOiB3cml0ZXIKICByb2xlczoKICAtIHdyaXRlcgogIHNlY3JldHM6CiAgLSBmaWxlOiB3cml0ZXI=
+---
+# Source: flamestore/templates/credentials.yaml
+apiVersion: v1
+kind: Secret
+metadata:
+  name: profiles-flamestore-tokens
+  namespace: observability
+  labels:
+    helm.sh/chart: flamestore-0.8.0-dev
+    app.kubernetes.io/name: flamestore
+    app.kubernetes.io/instance: profiles
+    app.kubernetes.io/version: "0.8.0-dev"
+    app.kubernetes.io/managed-by: Helm
+  annotations:
+    # Clients have these tokens, so they outlive the release, like its volumes.
+    helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false
+# Each rendering without the cluster has new tokens. They must not replace those that the clients have: set auth.existingSecret.
+immutable: true
+data:
+  admin: cmFuZG9t
+  cluster: cmFuZG9t
+  grafana: cmFuZG9t
+  monitor: cmFuZG9t
+  writer: cmFuZG9t
+
+---
+# Source: flamestore/templates/datasource.yaml
+apiVersion: v1
+kind: Secret
+metadata:
+  name: profiles-flamestore-datasource
+  namespace: observability
+  labels:
+    helm.sh/chart: flamestore-0.8.0-dev
+    app.kubernetes.io/name: flamestore
+    app.kubernetes.io/instance: profiles
+    app.kubernetes.io/version: "0.8.0-dev"
+    app.kubernetes.io/managed-by: Helm
+    grafana_datasource: "1"
+# Its token must stay that of the Secret with the tokens.
+immutable: true
+data:
+  observability-profiles-flamestore-secret.yaml: cmFuZG9t
 
 ---
 # Source: flamestore/templates/config.yaml
@@ -78,10 +139,10 @@ metadata:
   name: profiles-flamestore-config
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
 data:
   config.yaml: |
@@ -102,45 +163,16 @@ metadata:
   name: profiles-flamestore-overrides
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
 data:
   overrides.yaml: |
     overrides:
       anonymous:
         ingestion_rate_mb: 20
-
----
-# Source: flamestore/templates/datasource.yaml
-apiVersion: v1
-kind: ConfigMap
-metadata:
-  name: profiles-flamestore-datasource
-  namespace: observability
-  labels:
-    helm.sh/chart: flamestore-0.7.0
-    app.kubernetes.io/name: flamestore
-    app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
-    app.kubernetes.io/managed-by: Helm
-    grafana_datasource: "1"
-data:
-  observability-profiles-flamestore.yaml: |
-    apiVersion: 1
-    datasources:
-    - access: proxy
-      jsonData:
-        httpHeaderName1: X-Flamestore-Client
-        minStep: 15s
-      name: Flamestore
-      secureJsonData:
-        httpHeaderValue1: grafana
-      type: grafana-pyroscope-datasource
-      uid: flamestore
-      url: http://profiles-flamestore.observability.svc:4040
 
 ---
 # Source: flamestore/templates/monitoring.yaml
@@ -150,10 +182,10 @@ metadata:
   name: profiles-flamestore-operations-dashboard
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     grafana_dashboard: "1"
 data:
@@ -167,10 +199,10 @@ metadata:
   name: profiles-flamestore-profiling-dashboard
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     grafana_dashboard: "1"
 data:
@@ -185,10 +217,10 @@ metadata:
   name: profiles-flamestore
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: all
 spec:
@@ -209,10 +241,10 @@ metadata:
   name: profiles-flamestore-headless
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: all
     # Prometheus finds each pod by the other Service.
@@ -240,10 +272,10 @@ metadata:
   name: profiles-flamestore-memberlist
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     prometheus.io/service-monitor: "false"
 spec:
@@ -268,10 +300,10 @@ metadata:
   name: profiles-flamestore
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: all
 spec:
@@ -289,6 +321,7 @@ spec:
     metadata:
       annotations:
         checksum/config: 01e2c063f95f95a4e65cc333265ebec28b34be6ad9631356fba1a7ed87770faa
+        flamestore/auth.cluster: require
       labels:
         app.kubernetes.io/name: flamestore
         app.kubernetes.io/instance: profiles
@@ -308,7 +341,7 @@ spec:
       dnsPolicy: ClusterFirst
       containers:
         - name: flamestore
-          image: flamestore:0.7.0
+          image: flamestore:0.8.0-dev
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -324,6 +357,9 @@ spec:
             - -server.grpc-listen-port=9095
             - -server.graceful-shutdown-timeout=75s
             - -memberlist.bind-port=7946
+            - -auth.file=/etc/flamestore-auth/credentials.yaml
+            - -cluster.secret-file=/etc/flamestore-auth/cluster
+            - -cluster.secret-mode=require
           env:
             - name: FLAMESTORE_URL
               value: http://127.0.0.1:4040
@@ -367,6 +403,9 @@ spec:
               readOnly: true
             - name: data
               mountPath: /data
+            - name: flamestore-auth
+              mountPath: /etc/flamestore-auth
+              readOnly: true
       volumes:
         - name: config
           configMap:
@@ -374,6 +413,13 @@ spec:
         - name: overrides
           configMap:
             name: profiles-flamestore-overrides
+        - name: flamestore-auth
+          projected:
+            sources:
+              - secret:
+                  name: profiles-flamestore-tokens
+              - secret:
+                  name: profiles-flamestore-auth-file
   volumeClaimTemplates:
     - apiVersion: v1
       kind: PersistentVolumeClaim
@@ -394,10 +440,10 @@ metadata:
   name: profiles-flamestore
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
   annotations:
     nginx.ingress.kubernetes.io/proxy-body-size: 256m
@@ -423,10 +469,10 @@ metadata:
   name: profiles-flamestore-health
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
 spec:
   # Alerts for Flamestore itself. The name of its job must contain `flamestore`, because Pyroscope, Mimir and Thanos have metrics of the
@@ -479,11 +525,21 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: "The copy of the log of {{ $labels.instance }} is {{ $value | humanizeDuration }} behind"
+            summary: "The WAL archive of {{ $labels.instance }} is {{ $value | humanizeDuration }} behind"
             description: "The profiles of that time are on one disk only. With log_copy: sync, the process refuses pushes."
             runbook: docs/operations/runbook.md#flamestorelogcopylagging
+        - alert: FlamestoreAcknowledgingFromDisk
+          # The wait is longer than the window, so that one slow upload raises no alert.
+          expr: increase(flamestore_wal_acknowledged_from_disk_total[3m]) > 0
+          for: 4m
+          labels:
+            severity: warning
+          annotations:
+            summary: "{{ $labels.instance }} acknowledges pushes before they are in the bucket"
+            description: "The bucket fails or is slow. Until the WAL archive has caught up, the loss of this disk loses profiles."
+            runbook: docs/operations/runbook.md#flamestoreacknowledgingfromdisk
         - alert: FlamestoreLogLost
-          # A new process can count the loss before its first scrape, which increase() does not see. The takeover of an async copy
+          # A new process can count the loss before its first scrape, which increase() does not see. The takeover of an archive that may lag
           # often loses nothing, so it is left to FlamestoreLossOpen.
           expr: |
             (increase(flamestore_wal_lost_total[1h]) > 0
@@ -495,7 +551,7 @@ spec:
             severity: critical
           annotations:
             summary: "{{ $labels.instance }} reports that acknowledged profiles may be lost"
-            description: "An ingester is gone without a copy of its log, a log is damaged, or an index has gone back. In the last case, answers are not marked as partial."
+            description: "An ingester is gone without a WAL archive, a log is damaged, or an index has gone back. In the last case, answers are not marked as partial."
             runbook: docs/operations/runbook.md#flamestoreloglost
         - alert: FlamestoreFlushFailing
           expr: increase(pyroscope_head_flushed_blocks_total{job=~".*flamestore.*", status="failed"}[5m]) > 0
@@ -569,7 +625,7 @@ spec:
             severity: warning
           annotations:
             summary: "The disk of {{ $labels.instance }} holds only about {{ $value | humanizeDuration }} of profiles"
-            description: "That is less than the retention period. When the disk is full, the oldest profiles are deleted."
+            description: "That is less than the retention period. When the disk is full, the oldest profiles are deleted, or pushes are refused."
             runbook: docs/operations/runbook.md#flamestorevolumetoosmall
         - alert: FlamestoreDeletingForSpace
           # A new process can delete before its first scrape, which increase() does not see.
@@ -584,6 +640,15 @@ spec:
             summary: "{{ $labels.instance }} deletes the oldest profiles because its disk is nearly full"
             description: "The history is shorter than the retention period."
             runbook: docs/operations/runbook.md#flamestoredeletingforspace
+        - alert: FlamestoreDiskFull
+          expr: flamestore_compactor_disk_retention_stopped == 1
+          for: 5m
+          labels:
+            severity: critical
+          annotations:
+            summary: "The disk of {{ $labels.instance }} is nearly full, and no profiles are deleted for it: {{ $labels.reason }}"
+            description: "Pushes are refused when the rest is used up, and most SDKs lose what is refused."
+            runbook: docs/operations/runbook.md#flamestorediskfull
         - alert: FlamestoreSuddenExpiry
           expr: flamestore_compactor_suddenly_expired > 0
           for: 0m
@@ -789,10 +854,10 @@ metadata:
   name: profiles-flamestore-regressions
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
 spec:
   # Alerts for the regressions that Flamestore finds, and for failures that would hide them. Replace https://profiles.example.com with the URL of
@@ -846,10 +911,10 @@ metadata:
   name: profiles-flamestore-services
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
 spec:
   # Alerts for the resource usage of services, which is calculated from their profiles. The label `profile_type` is in the links to the
@@ -966,10 +1031,10 @@ metadata:
   name: profiles-flamestore
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
 spec:
   selector:
@@ -983,6 +1048,10 @@ spec:
   endpoints:
     - port: http2
       path: /metrics
+      authorization:
+        credentials:
+          name: profiles-flamestore-tokens
+          key: monitor
       interval: 15s
       scrapeTimeout: 10s
       relabelings:
@@ -1024,7 +1093,7 @@ spec:
       type: RuntimeDefault
   initContainers:
     - name: push
-      image: flamestore:0.7.0
+      image: flamestore:0.8.0-dev
       imagePullPolicy: IfNotPresent
       securityContext:
         allowPrivilegeEscalation: false
@@ -1036,14 +1105,17 @@ spec:
       env:
         - name: FLAMESTORE_URL
           value: http://profiles-flamestore.observability.svc:4040
-        - name: FLAMESTORE_TENANT
-          value: helm-test
+        - name: FLAMESTORE_TOKEN
+          valueFrom:
+            secretKeyRef:
+              name: profiles-flamestore-tokens
+              key: writer
       volumeMounts:
         - name: profile
           mountPath: /profile
   containers:
     - name: query
-      image: flamestore:0.7.0
+      image: flamestore:0.8.0-dev
       imagePullPolicy: IfNotPresent
       securityContext:
         allowPrivilegeEscalation: false
@@ -1055,8 +1127,11 @@ spec:
       env:
         - name: FLAMESTORE_URL
           value: http://profiles-flamestore.observability.svc:4040
-        - name: FLAMESTORE_TENANT
-          value: helm-test
+        - name: FLAMESTORE_TOKEN
+          valueFrom:
+            secretKeyRef:
+              name: profiles-flamestore-tokens
+              key: grafana
   volumes:
     - name: profile
       downwardAPI:

@@ -6,10 +6,10 @@ metadata:
   name: profiles-flamestore
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
 spec:
   podSelector:
@@ -41,10 +41,10 @@ metadata:
   name: profiles-flamestore-compactor
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: compactor
 spec:
@@ -62,10 +62,10 @@ metadata:
   name: profiles-flamestore-distributor
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: distributor
 spec:
@@ -83,10 +83,10 @@ metadata:
   name: profiles-flamestore-ingester
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: ingester
 spec:
@@ -104,10 +104,10 @@ metadata:
   name: profiles-flamestore-querier
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: querier
 spec:
@@ -125,10 +125,10 @@ metadata:
   name: profiles-flamestore-query-frontend
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: query-frontend
 spec:
@@ -146,10 +146,10 @@ metadata:
   name: profiles-flamestore-store-gateway
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: store-gateway
 spec:
@@ -168,14 +168,56 @@ metadata:
   name: profiles-flamestore
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
   annotations:
     eks.amazonaws.com/role-arn: arn:aws:iam::111122223333:role/profiles
 automountServiceAccountToken: false
+
+---
+# Source: flamestore/templates/credentials.yaml
+# The pods reload this file, so a change needs no restart.
+apiVersion: v1
+kind: Secret
+metadata:
+  name: profiles-flamestore-auth-file
+  namespace: observability
+  labels:
+    helm.sh/chart: flamestore-0.8.0-dev
+    app.kubernetes.io/name: flamestore
+    app.kubernetes.io/instance: profiles
+    app.kubernetes.io/version: "0.8.0-dev"
+    app.kubernetes.io/managed-by: Helm
+data:
+  credentials.yaml: Y3JlZGVudGlhbHM6Ci0gYWxsX3RlbmFudHM6IHRydWUKICBuYW1lOiBhZG1pbgogIHJvbGVzOgogIC0gYWRtaW4KICBzZWNyZXRzOgogIC0gZmlsZTogYWRtaW4KLSBhbGxfdGVuYW50czogdHJ1ZQogIG5hbWU6IGdyYWZhbmEKICByb2xlczoKICAtIHJlYWRlcgogIHNlY3JldHM6CiAgLSBmaWxlOiBncmFmYW5hCi0gbmFtZTogbW9uaXRvcgogIHJvbGVzOgogIC0gbW9uaXRvcgogIHNlY3JldHM6CiAgLSBmaWxlOiBtb25pdG9yCi0gYWxsX3RlbmFudHM6IHRydWUKICBuYW1lOiB3cml0ZXIKICByb2xlczoKICAtIHdyaXRlcgogIHNlY3JldHM6CiAgLSBmaWxlOiB3cml0ZXI=
+---
+# Source: flamestore/templates/credentials.yaml
+apiVersion: v1
+kind: Secret
+metadata:
+  name: profiles-flamestore-tokens
+  namespace: observability
+  labels:
+    helm.sh/chart: flamestore-0.8.0-dev
+    app.kubernetes.io/name: flamestore
+    app.kubernetes.io/instance: profiles
+    app.kubernetes.io/version: "0.8.0-dev"
+    app.kubernetes.io/managed-by: Helm
+  annotations:
+    # Clients have these tokens, so they outlive the release, like its volumes.
+    helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false
+# Each rendering without the cluster has new tokens. They must not replace those that the clients have: set auth.existingSecret.
+immutable: true
+data:
+  admin: cmFuZG9t
+  cluster: cmFuZG9t
+  grafana: cmFuZG9t
+  monitor: cmFuZG9t
+  writer: cmFuZG9t
 
 ---
 # Source: flamestore/templates/config.yaml
@@ -185,10 +227,10 @@ metadata:
   name: profiles-flamestore-config
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
 data:
   config.yaml: |
@@ -210,10 +252,10 @@ metadata:
   name: profiles-flamestore-overrides
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
 data:
   overrides.yaml: |
@@ -227,10 +269,10 @@ metadata:
   name: profiles-flamestore-compactor
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: compactor
 spec:
@@ -251,10 +293,10 @@ metadata:
   name: profiles-flamestore-compactor-headless
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: compactor
     # Prometheus finds each pod by the other Service.
@@ -282,10 +324,10 @@ metadata:
   name: profiles-flamestore-distributor
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: distributor
 spec:
@@ -306,10 +348,10 @@ metadata:
   name: profiles-flamestore-distributor-headless
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: distributor
     # Prometheus finds each pod by the other Service.
@@ -337,10 +379,10 @@ metadata:
   name: profiles-flamestore-ingester
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: ingester
 spec:
@@ -361,10 +403,10 @@ metadata:
   name: profiles-flamestore-ingester-headless
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: ingester
     # Prometheus finds each pod by the other Service.
@@ -392,10 +434,10 @@ metadata:
   name: profiles-flamestore-querier
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: querier
 spec:
@@ -416,10 +458,10 @@ metadata:
   name: profiles-flamestore-querier-headless
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: querier
     # Prometheus finds each pod by the other Service.
@@ -447,10 +489,10 @@ metadata:
   name: profiles-flamestore-query-frontend
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: query-frontend
 spec:
@@ -471,10 +513,10 @@ metadata:
   name: profiles-flamestore-query-frontend-headless
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: query-frontend
     # Prometheus finds each pod by the other Service.
@@ -502,10 +544,10 @@ metadata:
   name: profiles-flamestore-store-gateway
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: store-gateway
 spec:
@@ -526,10 +568,10 @@ metadata:
   name: profiles-flamestore-store-gateway-headless
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: store-gateway
     # Prometheus finds each pod by the other Service.
@@ -557,10 +599,10 @@ metadata:
   name: profiles-flamestore-memberlist
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     prometheus.io/service-monitor: "false"
 spec:
@@ -585,10 +627,10 @@ metadata:
   name: profiles-flamestore-distributor
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: distributor
   annotations:
@@ -608,6 +650,7 @@ spec:
     metadata:
       annotations:
         checksum/config: 4f0184ca3cbccbad8e608cf9ef42019fbe7bd69fae2de8ea4d713ee56ff4a181
+        flamestore/auth.cluster: require
       labels:
         app.kubernetes.io/name: flamestore
         app.kubernetes.io/instance: profiles
@@ -627,7 +670,7 @@ spec:
       dnsPolicy: ClusterFirst
       containers:
         - name: distributor
-          image: flamestore:0.7.0
+          image: flamestore:0.8.0-dev
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -646,6 +689,9 @@ spec:
             - -memberlist.cluster-label=observability-profiles-flamestore
             - -memberlist.join=dns+profiles-flamestore-memberlist.observability.svc.cluster.local.:7946
             - -ingester.availability-zone=$(AVAILABILITY_ZONE)
+            - -auth.file=/etc/flamestore-auth/credentials.yaml
+            - -cluster.secret-file=/etc/flamestore-auth/cluster
+            - -cluster.secret-mode=require
           env:
             - name: FLAMESTORE_URL
               value: http://127.0.0.1:4040
@@ -694,6 +740,9 @@ spec:
               readOnly: true
             - name: data
               mountPath: /data
+            - name: flamestore-auth
+              mountPath: /etc/flamestore-auth
+              readOnly: true
       volumes:
         - name: config
           configMap:
@@ -703,6 +752,13 @@ spec:
             name: profiles-flamestore-overrides
         - name: data
           emptyDir: {}
+        - name: flamestore-auth
+          projected:
+            sources:
+              - secret:
+                  name: profiles-flamestore-tokens
+              - secret:
+                  name: profiles-flamestore-auth-file
       topologySpreadConstraints:
         - labelSelector:
             matchLabels:
@@ -728,10 +784,10 @@ metadata:
   name: profiles-flamestore-querier
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: querier
   annotations:
@@ -751,6 +807,7 @@ spec:
     metadata:
       annotations:
         checksum/config: 4f0184ca3cbccbad8e608cf9ef42019fbe7bd69fae2de8ea4d713ee56ff4a181
+        flamestore/auth.cluster: require
       labels:
         app.kubernetes.io/name: flamestore
         app.kubernetes.io/instance: profiles
@@ -770,7 +827,7 @@ spec:
       dnsPolicy: ClusterFirst
       containers:
         - name: querier
-          image: flamestore:0.7.0
+          image: flamestore:0.8.0-dev
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -789,6 +846,9 @@ spec:
             - -memberlist.cluster-label=observability-profiles-flamestore
             - -memberlist.join=dns+profiles-flamestore-memberlist.observability.svc.cluster.local.:7946
             - -ingester.availability-zone=$(AVAILABILITY_ZONE)
+            - -auth.file=/etc/flamestore-auth/credentials.yaml
+            - -cluster.secret-file=/etc/flamestore-auth/cluster
+            - -cluster.secret-mode=require
           env:
             - name: FLAMESTORE_URL
               value: http://127.0.0.1:4040
@@ -837,6 +897,9 @@ spec:
               readOnly: true
             - name: data
               mountPath: /data
+            - name: flamestore-auth
+              mountPath: /etc/flamestore-auth
+              readOnly: true
       volumes:
         - name: config
           configMap:
@@ -846,6 +909,13 @@ spec:
             name: profiles-flamestore-overrides
         - name: data
           emptyDir: {}
+        - name: flamestore-auth
+          projected:
+            sources:
+              - secret:
+                  name: profiles-flamestore-tokens
+              - secret:
+                  name: profiles-flamestore-auth-file
       topologySpreadConstraints:
         - labelSelector:
             matchLabels:
@@ -871,10 +941,10 @@ metadata:
   name: profiles-flamestore-query-frontend
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: query-frontend
   annotations:
@@ -894,6 +964,7 @@ spec:
     metadata:
       annotations:
         checksum/config: 4f0184ca3cbccbad8e608cf9ef42019fbe7bd69fae2de8ea4d713ee56ff4a181
+        flamestore/auth.cluster: require
       labels:
         app.kubernetes.io/name: flamestore
         app.kubernetes.io/instance: profiles
@@ -913,7 +984,7 @@ spec:
       dnsPolicy: ClusterFirst
       containers:
         - name: query-frontend
-          image: flamestore:0.7.0
+          image: flamestore:0.8.0-dev
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -932,6 +1003,9 @@ spec:
             - -memberlist.cluster-label=observability-profiles-flamestore
             - -memberlist.join=dns+profiles-flamestore-memberlist.observability.svc.cluster.local.:7946
             - -ingester.availability-zone=$(AVAILABILITY_ZONE)
+            - -auth.file=/etc/flamestore-auth/credentials.yaml
+            - -cluster.secret-file=/etc/flamestore-auth/cluster
+            - -cluster.secret-mode=require
           env:
             - name: FLAMESTORE_URL
               value: http://127.0.0.1:4040
@@ -980,6 +1054,9 @@ spec:
               readOnly: true
             - name: data
               mountPath: /data
+            - name: flamestore-auth
+              mountPath: /etc/flamestore-auth
+              readOnly: true
       volumes:
         - name: config
           configMap:
@@ -989,6 +1066,13 @@ spec:
             name: profiles-flamestore-overrides
         - name: data
           emptyDir: {}
+        - name: flamestore-auth
+          projected:
+            sources:
+              - secret:
+                  name: profiles-flamestore-tokens
+              - secret:
+                  name: profiles-flamestore-auth-file
       topologySpreadConstraints:
         - labelSelector:
             matchLabels:
@@ -1014,10 +1098,10 @@ metadata:
   name: profiles-flamestore-distributor
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: distributor
 spec:
@@ -1042,10 +1126,10 @@ metadata:
   name: profiles-flamestore-querier
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: querier
 spec:
@@ -1070,10 +1154,10 @@ metadata:
   name: profiles-flamestore-query-frontend
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: query-frontend
 spec:
@@ -1098,10 +1182,10 @@ metadata:
   name: profiles-flamestore-store-gateway
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: store-gateway
 spec:
@@ -1134,10 +1218,10 @@ metadata:
   name: profiles-flamestore-compactor
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: compactor
 spec:
@@ -1155,6 +1239,7 @@ spec:
     metadata:
       annotations:
         checksum/config: 4f0184ca3cbccbad8e608cf9ef42019fbe7bd69fae2de8ea4d713ee56ff4a181
+        flamestore/auth.cluster: require
       labels:
         app.kubernetes.io/name: flamestore
         app.kubernetes.io/instance: profiles
@@ -1174,7 +1259,7 @@ spec:
       dnsPolicy: ClusterFirst
       containers:
         - name: compactor
-          image: flamestore:0.7.0
+          image: flamestore:0.8.0-dev
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -1193,6 +1278,9 @@ spec:
             - -memberlist.cluster-label=observability-profiles-flamestore
             - -memberlist.join=dns+profiles-flamestore-memberlist.observability.svc.cluster.local.:7946
             - -ingester.availability-zone=$(AVAILABILITY_ZONE)
+            - -auth.file=/etc/flamestore-auth/credentials.yaml
+            - -cluster.secret-file=/etc/flamestore-auth/cluster
+            - -cluster.secret-mode=require
           env:
             - name: FLAMESTORE_URL
               value: http://127.0.0.1:4040
@@ -1241,6 +1329,9 @@ spec:
               readOnly: true
             - name: data
               mountPath: /data
+            - name: flamestore-auth
+              mountPath: /etc/flamestore-auth
+              readOnly: true
       volumes:
         - name: config
           configMap:
@@ -1248,6 +1339,13 @@ spec:
         - name: overrides
           configMap:
             name: profiles-flamestore-overrides
+        - name: flamestore-auth
+          projected:
+            sources:
+              - secret:
+                  name: profiles-flamestore-tokens
+              - secret:
+                  name: profiles-flamestore-auth-file
       topologySpreadConstraints:
         - labelSelector:
             matchLabels:
@@ -1284,10 +1382,10 @@ metadata:
   name: profiles-flamestore-ingester
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: ingester
 spec:
@@ -1305,6 +1403,7 @@ spec:
     metadata:
       annotations:
         checksum/config: 4f0184ca3cbccbad8e608cf9ef42019fbe7bd69fae2de8ea4d713ee56ff4a181
+        flamestore/auth.cluster: require
       labels:
         app.kubernetes.io/name: flamestore
         app.kubernetes.io/instance: profiles
@@ -1324,7 +1423,7 @@ spec:
       dnsPolicy: ClusterFirst
       containers:
         - name: ingester
-          image: flamestore:0.7.0
+          image: flamestore:0.8.0-dev
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -1343,6 +1442,9 @@ spec:
             - -memberlist.cluster-label=observability-profiles-flamestore
             - -memberlist.join=dns+profiles-flamestore-memberlist.observability.svc.cluster.local.:7946
             - -ingester.availability-zone=$(AVAILABILITY_ZONE)
+            - -auth.file=/etc/flamestore-auth/credentials.yaml
+            - -cluster.secret-file=/etc/flamestore-auth/cluster
+            - -cluster.secret-mode=require
           env:
             - name: FLAMESTORE_URL
               value: http://127.0.0.1:4040
@@ -1391,6 +1493,9 @@ spec:
               readOnly: true
             - name: data
               mountPath: /data
+            - name: flamestore-auth
+              mountPath: /etc/flamestore-auth
+              readOnly: true
       volumes:
         - name: config
           configMap:
@@ -1398,6 +1503,13 @@ spec:
         - name: overrides
           configMap:
             name: profiles-flamestore-overrides
+        - name: flamestore-auth
+          projected:
+            sources:
+              - secret:
+                  name: profiles-flamestore-tokens
+              - secret:
+                  name: profiles-flamestore-auth-file
       topologySpreadConstraints:
         - labelSelector:
             matchLabels:
@@ -1426,10 +1538,10 @@ metadata:
   name: profiles-flamestore-store-gateway
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: store-gateway
   annotations:
@@ -1448,6 +1560,7 @@ spec:
     metadata:
       annotations:
         checksum/config: 4f0184ca3cbccbad8e608cf9ef42019fbe7bd69fae2de8ea4d713ee56ff4a181
+        flamestore/auth.cluster: require
       labels:
         app.kubernetes.io/name: flamestore
         app.kubernetes.io/instance: profiles
@@ -1467,7 +1580,7 @@ spec:
       dnsPolicy: ClusterFirst
       containers:
         - name: store-gateway
-          image: flamestore:0.7.0
+          image: flamestore:0.8.0-dev
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -1486,6 +1599,9 @@ spec:
             - -memberlist.cluster-label=observability-profiles-flamestore
             - -memberlist.join=dns+profiles-flamestore-memberlist.observability.svc.cluster.local.:7946
             - -ingester.availability-zone=$(AVAILABILITY_ZONE)
+            - -auth.file=/etc/flamestore-auth/credentials.yaml
+            - -cluster.secret-file=/etc/flamestore-auth/cluster
+            - -cluster.secret-mode=require
           env:
             - name: FLAMESTORE_URL
               value: http://127.0.0.1:4040
@@ -1534,6 +1650,9 @@ spec:
               readOnly: true
             - name: data
               mountPath: /data
+            - name: flamestore-auth
+              mountPath: /etc/flamestore-auth
+              readOnly: true
       volumes:
         - name: config
           configMap:
@@ -1541,6 +1660,13 @@ spec:
         - name: overrides
           configMap:
             name: profiles-flamestore-overrides
+        - name: flamestore-auth
+          projected:
+            sources:
+              - secret:
+                  name: profiles-flamestore-tokens
+              - secret:
+                  name: profiles-flamestore-auth-file
       topologySpreadConstraints:
         - labelSelector:
             matchLabels:
@@ -1578,10 +1704,10 @@ metadata:
   name: profiles-flamestore
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
 spec:
   parentRefs:
@@ -1676,10 +1802,10 @@ metadata:
   name: profiles-flamestore
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0
+    helm.sh/chart: flamestore-0.8.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0-dev"
     app.kubernetes.io/managed-by: Helm
 spec:
   selector:
@@ -1693,6 +1819,10 @@ spec:
   endpoints:
     - port: http2
       path: /metrics
+      authorization:
+        credentials:
+          name: profiles-flamestore-tokens
+          key: monitor
       interval: 15s
       scrapeTimeout: 10s
       relabelings:
@@ -1734,7 +1864,7 @@ spec:
       type: RuntimeDefault
   initContainers:
     - name: push
-      image: flamestore:0.7.0
+      image: flamestore:0.8.0-dev
       imagePullPolicy: IfNotPresent
       securityContext:
         allowPrivilegeEscalation: false
@@ -1746,14 +1876,17 @@ spec:
       env:
         - name: FLAMESTORE_URL
           value: http://profiles-flamestore-distributor.observability.svc:4040
-        - name: FLAMESTORE_TENANT
-          value: helm-test
+        - name: FLAMESTORE_TOKEN
+          valueFrom:
+            secretKeyRef:
+              name: profiles-flamestore-tokens
+              key: writer
       volumeMounts:
         - name: profile
           mountPath: /profile
   containers:
     - name: query
-      image: flamestore:0.7.0
+      image: flamestore:0.8.0-dev
       imagePullPolicy: IfNotPresent
       securityContext:
         allowPrivilegeEscalation: false
@@ -1765,8 +1898,11 @@ spec:
       env:
         - name: FLAMESTORE_URL
           value: http://profiles-flamestore-query-frontend.observability.svc:4040
-        - name: FLAMESTORE_TENANT
-          value: helm-test
+        - name: FLAMESTORE_TOKEN
+          valueFrom:
+            secretKeyRef:
+              name: profiles-flamestore-tokens
+              key: grafana
   volumes:
     - name: profile
       downwardAPI:

@@ -1,4 +1,5 @@
-// Loads compose files like Docker, which rejects unknown keys, and checks that the mounted files exist:
+// Loads compose files like Docker, which rejects unknown keys, and checks that the mounted files exist. Prints a line for each
+// file, with the number of its services or its error:
 //
 //	go run ./compose FILE...
 package main
@@ -7,6 +8,8 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path/filepath"
+	"strings"
 
 	"github.com/compose-spec/compose-go/v2/cli"
 	"github.com/compose-spec/compose-go/v2/types"
@@ -14,7 +17,7 @@ import (
 
 // check returns the number of services in a file.
 func check(path string) (int, error) {
-	options, err := cli.NewProjectOptions([]string{path})
+	options, err := cli.NewProjectOptions([]string{path}, cli.WithWorkingDirectory(filepath.Dir(path)), cli.WithEnvFiles(), cli.WithDotEnv)
 	if err != nil {
 		return 0, err
 	}
@@ -39,8 +42,8 @@ func main() {
 	for _, path := range os.Args[1:] {
 		services, err := check(path)
 		if err != nil {
-			fmt.Fprintln(os.Stderr, err)
-			os.Exit(1)
+			fmt.Println(strings.ReplaceAll(err.Error(), "\n", " "))
+			continue
 		}
 		fmt.Println(services)
 	}
