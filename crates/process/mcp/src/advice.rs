@@ -4,13 +4,14 @@ use std::collections::BTreeMap;
 
 use flamestore_analysis::advice::AdviceRequest;
 use flamestore_model::frame::without_position;
+use flamestore_model::time::HOUR_MS;
 use flamestore_model::{Fault, MillisRange, QueryText, TypeWanted};
 use flamestore_report::advice::AdviceReport;
 
 use crate::arguments::Arguments;
 use crate::links::{pair, period_parameters};
 use crate::page::{Page, Table, header};
-use crate::scope::{self, HOUR_MS};
+use crate::scope;
 use crate::tools::Tool;
 use crate::{Toolbox, names};
 

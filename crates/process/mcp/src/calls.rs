@@ -5,13 +5,13 @@ use std::cmp::Reverse;
 use flamestore_analysis::quantities::WeightedTree;
 use flamestore_flamegraph::{FunctionTable, Half, HalfNode, Sandwich};
 use flamestore_model::Fault;
+use flamestore_model::time::HOUR_MS;
 use flamestore_tasks::blocking;
 
 use crate::arguments::Arguments;
 use crate::functions::all_names;
 use crate::links::pair;
 use crate::page::{Page, Table, fraction, header, percentage};
-use crate::scope::HOUR_MS;
 use crate::tools::Tool;
 use crate::{Toolbox, names};
 

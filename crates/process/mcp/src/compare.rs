@@ -5,13 +5,14 @@ use flamestore_analysis::search::Search;
 use flamestore_analysis::stacktraces::MergeRequest;
 use flamestore_model::measure::{Column, Gauge, gaps, instances};
 use flamestore_model::short_types::UncountedServices;
+use flamestore_model::time::HOUR_MS;
 use flamestore_model::{Fault, Matcher, MillisRange};
 use flamestore_report::{Conclusion, CostChange, Report, Row, RowKind, SideSummary, SumLine, TWO_READINGS};
 
 use crate::arguments::Arguments;
 use crate::links::pair;
 use crate::page::{Page, Table, header, percentage};
-use crate::scope::{HOUR_MS, Scope, checked_period};
+use crate::scope::{Scope, checked_period};
 use crate::tools::{MAX_ROWS, Tool};
 use crate::{Toolbox, names};
 

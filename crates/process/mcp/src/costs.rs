@@ -3,13 +3,14 @@
 use flamestore_analysis::costs::{CostsRequest, RowChoice};
 use flamestore_model::query_text::parse_offset_ms;
 use flamestore_model::short_types::UncountedServices;
+use flamestore_model::time::HOUR_MS;
 use flamestore_model::{Fault, QueryText, TypeWanted};
 use flamestore_report::costs::CostRow;
 
 use crate::arguments::Arguments;
 use crate::links::{pair, period_parameters};
 use crate::page::{Page, Table, header, percentage};
-use crate::scope::{self, HOUR_MS};
+use crate::scope;
 use crate::tools::Tool;
 use crate::{Toolbox, names};
 

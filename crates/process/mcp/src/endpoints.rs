@@ -2,13 +2,14 @@
 
 use flamestore_analysis::endpoints::EndpointsRequest;
 use flamestore_model::query_text::parse_offset_ms;
+use flamestore_model::time::HOUR_MS;
 use flamestore_model::{Fault, QueryText, TypeWanted};
 
 use crate::Toolbox;
 use crate::arguments::Arguments;
 use crate::links::{pair, period_parameters};
 use crate::page::{Page, Table, header};
-use crate::scope::{self, HOUR_MS};
+use crate::scope;
 use crate::tools::Tool;
 
 impl Toolbox {

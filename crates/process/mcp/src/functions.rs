@@ -7,12 +7,12 @@ use flamestore_analysis::search::Search;
 use flamestore_flamegraph::{FunctionTable, FunctionTableRow};
 use flamestore_model::Fault;
 use flamestore_model::frame::unnamed_binary;
+use flamestore_model::time::HOUR_MS;
 use flamestore_tasks::blocking;
 
 use crate::arguments::Arguments;
 use crate::links::pair;
 use crate::page::{Page, Table, fraction, header, percentage};
-use crate::scope::HOUR_MS;
 use crate::tools::Tool;
 use crate::{Toolbox, names};
 

@@ -3,11 +3,11 @@
 use flamestore_analysis::regressions::GrowthRequest;
 use flamestore_analysis::stacktraces::MergeRequest;
 use flamestore_model::Fault;
+use flamestore_model::time::HOUR_MS;
 use flamestore_report::growth::GrowthReport;
 
 use crate::arguments::Arguments;
 use crate::page::{Page, Table, header};
-use crate::scope::HOUR_MS;
 use crate::tools::Tool;
 use crate::{Toolbox, names};
 

@@ -8,6 +8,7 @@ use flamestore_analysis::quantities::{WeightedTree, without_end};
 use flamestore_flamegraph::FunctionTable;
 use flamestore_model::Fault;
 use flamestore_model::frame::{function_of, without_position};
+use flamestore_model::time::HOUR_MS;
 use flamestore_report::lines::{Build, LineReport, SourceFile, SourceLine};
 use flamestore_tasks::blocking;
 
@@ -15,7 +16,6 @@ use crate::arguments::Arguments;
 use crate::functions::all_names;
 use crate::links::pair;
 use crate::page::{Page, Table, fraction, header, percentage};
-use crate::scope::HOUR_MS;
 use crate::source::Listing;
 use crate::tools::Tool;
 use crate::{Toolbox, names};

@@ -3,6 +3,7 @@
 use flamestore_analysis::regressions::RegressionRequest;
 use flamestore_model::frame::without_position;
 use flamestore_model::labels::names::SERVICE_NAME;
+use flamestore_model::time::HOUR_MS;
 use flamestore_model::time_text::rfc3339;
 use flamestore_model::{Fault, MillisRange, Missing, ProfileType, QueryText};
 use flamestore_report::regressions::{
@@ -13,7 +14,7 @@ use flamestore_report::regressions::{
 use crate::arguments::Arguments;
 use crate::links::period_parameters;
 use crate::page::{Page, Table, header, percentage};
-use crate::scope::{self, HOUR_MS};
+use crate::scope;
 use crate::tools::Tool;
 use crate::{Toolbox, names};
 

@@ -21,7 +21,6 @@ use crate::arguments::Arguments;
 use crate::links::{pair, period_parameters};
 use crate::{Toolbox, names};
 
-pub(crate) const HOUR_MS: i64 = 3_600_000;
 const MAX_LISTED_TYPES: usize = 12;
 
 pub(crate) fn checked_period(from_ms: i64, until_ms: i64) -> Result<MillisRange, Fault> {

@@ -3,6 +3,7 @@
 use flamestore_analysis::quantities::QuantitiesRequest;
 use flamestore_flamegraph::FunctionTable;
 use flamestore_flamegraph::quantity::{Quantities, QuantityOptions, QuantityPoint, QuantitySeries};
+use flamestore_model::time::{DAY_SECONDS, HOUR_MS};
 use flamestore_model::time_text::rfc3339;
 use flamestore_model::{Fault, FrameFilter};
 use flamestore_tasks::blocking;
@@ -11,12 +12,11 @@ use crate::arguments::Arguments;
 use crate::functions::all_names;
 use crate::links::pair;
 use crate::page::{Page, Table, header, percentage};
-use crate::scope::{HOUR_MS, Scope, public_labels};
+use crate::scope::{Scope, public_labels};
 use crate::tools::Tool;
 use crate::{Toolbox, names};
 
 const STEPS_SECONDS: [i64; 12] = [15, 30, 60, 120, 300, 600, 900, 1800, 3600, 10_800, 21_600, 43_200];
-const DAY_SECONDS: i64 = 86_400;
 /// The number of groups that get a column in the table of steps.
 const MAX_COLUMNS: usize = 4;
 const MAX_LISTED_LABELS: usize = 30;

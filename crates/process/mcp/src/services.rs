@@ -6,11 +6,12 @@ use flamestore_analysis::search::Search;
 use flamestore_flamegraph::quantity::{QuantityOptions, Summary};
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::meaning::table::REQUESTS;
+use flamestore_model::time::HOUR_MS;
 use flamestore_model::{Fault, LabelSet, value_of};
 
 use crate::arguments::Arguments;
 use crate::page::{Page, Table, header, percentage};
-use crate::scope::{self, HOUR_MS, Scope};
+use crate::scope::{self, Scope};
 use crate::tools::Tool;
 use crate::{Toolbox, names};
 

@@ -2,6 +2,7 @@
 
 use flamestore_analysis::spans::SpansRequest;
 use flamestore_model::labels::names::SERVICE_NAME;
+use flamestore_model::time::HOUR_MS;
 use flamestore_model::{AnyId, Fault};
 use flamestore_report::spans::SpanReport;
 
@@ -9,7 +10,6 @@ use crate::Toolbox;
 use crate::arguments::Arguments;
 use crate::links::{pair, period_parameters};
 use crate::page::{Page, Table, header};
-use crate::scope::HOUR_MS;
 use crate::tools::Tool;
 
 impl Toolbox {

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use flamestore_import::SourceSeries;
 use flamestore_model::TimeRange;
+use flamestore_model::time::HOUR_MS;
 use flamestore_proto::push::v1::{PushRequest, RawProfileSeries};
 use flamestore_proto::types::v1::{LabelNamesRequest, LabelNamesResponse, LabelPair};
 use http::StatusCode;
@@ -22,7 +23,6 @@ use crate::failure::{Exit, Failure};
 use crate::times;
 
 const TIMES_PATH: &str = "/api/v1/import/times";
-const HOUR_MS: i64 = 3_600_000;
 /// The pause before a retry doubles within these bounds. Only the longest one is reported, because each flush causes short ones.
 const FIRST_PAUSE: Duration = Duration::from_millis(250);
 const MAX_PAUSE: Duration = Duration::from_secs(8);
