@@ -171,13 +171,12 @@ fn a_jwt_gets_503_if_the_keys_of_its_issuer_are_out_of_reach() {
 }
 
 #[test]
-fn without_a_file_credentials_are_ignored_and_the_host_is_checked_only_with_origins() {
+fn an_open_server_ignores_credentials_and_checks_the_host_only_with_origins() {
     let rebound = |server: &Server| server.client().with_header("host", "other.example").try_get("/config").unwrap().0;
-    let server = Server::start(&[]);
+    let server = Server::start(&["-auth.open=true"]);
     let response = Wire::plain(server.http()).call(GET, "/api/v1/blocks", &bearer("anything"));
     assert_eq!((response.status().as_u16(), header(&response, "cache-control"), rebound(&server)), (200, "", 200));
-    assert!(!server.log().contains("-auth.file"), "a loopback port needs no warning");
-    let server = Server::start(&["-auth.origins=https://profiles.example"]);
+    let server = Server::start(&["-auth.open=true", "-auth.origins=https://profiles.example"]);
     assert_eq!(rebound(&server), 403);
     assert_eq!(server.client().with_header("host", "profiles.example").try_get("/config").unwrap().0, 200);
 }

@@ -225,7 +225,10 @@ impl Setup {
                         Some(name) => Wire::tls(*address, &self.ca, &self.ca.issue(&[&format!("{name}.example")])),
                         None => Wire::plain(*address),
                     });
-                    let response = wire.call(protocol, &route.example(), &caller.headers);
+                    // A logout would end the session that the later calls need.
+                    let is_logout = route.method == "DELETE" && route.path == "/api/v1/session";
+                    let headers = if is_logout { &Vec::new() } else { &caller.headers };
+                    let response = wire.call(protocol, &route.example(), headers);
                     // A monitor has no tenant, and this method asks for one.
                     let lacks_tenant = caller.role == Some("monitor") && route.path.starts_with("/capabilities.");
                     let is_refusal = !lacks_tenant || header(&response, "x-flamestore-error") != "no-tenant";

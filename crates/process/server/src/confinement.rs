@@ -71,7 +71,7 @@ pub(crate) fn is_loopback(address: &str) -> bool {
 pub(crate) async fn check_upgrade(context: &Context, ports: &[SocketAddr]) -> Result<(), Fault> {
     let Context { config, opened_bucket, .. } = context;
     let Some(bucket) = opened_bucket.get() else { return Ok(()) };
-    if !is_of_earlier_release(bucket).await? {
+    if !is_of_earlier_release(config, bucket).await? {
         return Ok(());
     }
     let start =
@@ -94,9 +94,11 @@ pub(crate) async fn check_upgrade(context: &Context, ports: &[SocketAddr]) -> Re
 
 /// Every process marks an empty bucket before it stores a profile. So the mark is read after the profiles, which
 /// another process of a new cluster may have stored a moment ago.
-async fn is_of_earlier_release(bucket: &Bucket) -> Result<bool, Fault> {
+async fn is_of_earlier_release(config: &Config, bucket: &Bucket) -> Result<bool, Fault> {
     let mark = format!("{FOLDER}/created-by");
-    if has_profiles(bucket).await? {
+    // A process that was killed before its first flush may have left nothing in the bucket.
+    let has_log = config.pyroscopedb.data_path.join("wal").exists();
+    if has_log || has_profiles(bucket).await? {
         return Ok(bucket.head(&mark).await?.is_none());
     }
     match bucket.put_create(&mark, version::NUMBER.into()).await {
@@ -105,7 +107,7 @@ async fn is_of_earlier_release(bucket: &Bucket) -> Result<bool, Fault> {
     }
 }
 
-/// An ingester that was killed before its first flush has left only its record.
+/// The record of an ingester stands for the profiles that it has not flushed yet.
 async fn has_profiles(bucket: &Bucket) -> Result<bool, Fault> {
     for tenant in bucket.list_dirs("").await?.iter().filter(|name| TenantId::parse(name).is_ok()) {
         if bucket.list(&format!("{tenant}/index")).try_next().await?.is_some() {

@@ -64,7 +64,7 @@ impl Forgetting {
         }
     }
 
-    /// Fences the log of an ingester. Without a copy of the log, removes the ingester from the index of each tenant;
+    /// Fences the log of an ingester. Without a WAL archive, removes the ingester from the index of each tenant;
     /// with one, another ingester does that after its takeover. Returns whether the bucket knows the ingester.
     async fn remove_writer(&self, id: &str) -> Result<bool, Fault> {
         let bucket = (self.bucket)()?;

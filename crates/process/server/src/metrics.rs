@@ -41,10 +41,10 @@ metrics! {
 metrics! {
     /// Every process can retire an ingester.
     pub struct LossMetrics("write-ahead log") {
-        /// Events that may have lost acknowledged profiles: retirements without a copy of the log, takeovers of an
-        /// async copy that may lack some, damaged logs, and indexes that went back under an ingester.
+        /// Events that may have lost acknowledged profiles: retirements without a WAL archive, takeovers of an
+        /// archive that may lack some, damaged logs, and indexes that went back under an ingester.
         lost_total: Counter = "flamestore_wal_lost_total";
-        /// Takeovers of an async copy among those events. The indexes record them as losses, which end if the disk returns.
+        /// Takeovers of an archive among those events. The indexes record them as losses, which end if the disk returns.
         async_takeovers_total: Counter = "flamestore_wal_async_takeovers_total";
     }
 }
