@@ -386,7 +386,7 @@ mod tests {
             let mut report = Report { common: total - change, total_change: Some(total), noise: 0.0, ..report() };
             report.left.run_seconds = Some(1.0);
             let kind = if change > 0.0 { RowKind::Slower } else { RowKind::Faster };
-            let costs = Some(flamestore_report::CostChange::new(before, after));
+            let costs = flamestore_report::CostChange::new(before, after);
             report.rows = vec![Row { kind, change, costs, ..report.rows[0].clone() }];
             judge_in("regression>5%", &report).unwrap().outcome
         };
