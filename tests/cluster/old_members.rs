@@ -12,6 +12,8 @@ use tokio::runtime::Runtime;
 
 use super::support::{is, metric, now, total};
 
+/// The first process joins nobody, so with all roles it would be standalone.
+const ROLES: &str = "distributor,ingester,querier,query-frontend,store-gateway";
 const STEP: &str = "upgrade all processes to 0.7 first, or stop all of them";
 
 /// Announces a process with all roles, at an address that takes no calls.
@@ -50,13 +52,13 @@ fn join(node: &SwimGossip) -> Vec<String> {
 fn an_old_process_gets_no_work_and_prevents_no_start() {
     let dir = tempdir().unwrap();
     let flags = shared_directory(dir.path());
-    let first = [Member::start("first", "all", &flags, &[])];
+    let first = [Member::start("first", ROLES, &flags, &[])];
     let runtime = Runtime::new().unwrap();
     let _old = announce(&runtime, "0.6.0", MIN_PROTOCOL - 1, &[first[0].gossip()]);
     first[0].server.wait_for_log("of-0.6.0 runs version 0.6.0");
     assert!(first[0].server.log().contains(STEP));
 
-    let second = Member::start("second", "all", &flags, &first);
+    let second = Member::start("second", ROLES, &flags, &first);
     second.server.wait_for_log(STEP);
     let client = second.server.client();
     for (role, state, count) in [("querier", "ACTIVE", 2), ("ingester", "ACTIVE", 2), ("ingester", "Unhealthy", 1)] {

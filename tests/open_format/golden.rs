@@ -9,7 +9,7 @@ use std::path::Path;
 use flamestore_pprof::encode::{EncodedLabel, PprofWriter};
 use flamestore_tests::client::{CPU, Client, Flame};
 use flamestore_tests::golden::{self, START, TIMELESS};
-use flamestore_tests::{Server, files, tools, until};
+use flamestore_tests::{Server, files, tools};
 use serde_json::{Value, json};
 
 use super::lived::until_compacted;
