@@ -41,6 +41,8 @@ pub fn open(settings: &GcsSettings, prefix: &str, env: Environment<'_>) -> Resul
     let mut builder = GoogleCloudStorageBuilder::new()
         .with_http_connector(outage.around(ReqwestConnector::default()))
         .with_bucket_name(&settings.bucket)
+        // Objects are deleted one at a time, because not every endpoint has the batches of the JSON API.
+        .with_disable_bulk_delete(true)
         .with_retry(remote::retries(remote::MAX_RETRIES))
         .with_client_options(remote::client(plain));
     if let Some(at) = &at {
