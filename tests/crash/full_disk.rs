@@ -13,7 +13,7 @@ use flamestore_tests::run::signal;
 use flamestore_tests::server::DEFAULT_TIMEOUTS;
 use flamestore_tests::server::Server;
 use flamestore_tests::{files, tools, until};
-use serde_json::json;
+use serde_json::{Value, json};
 
 const DISK_MIB: u64 = 16;
 /// Number of stacks in a push. Their names compress badly, so each push needs about 40 kB both in the log and in a
@@ -162,10 +162,8 @@ fn fill(server: &Server, disk: &SmallDisk, count: usize) -> usize {
 }
 
 /// Writes a file that leaves `bytes` free on the disk.
-fn leave_free(disk: &SmallDisk, bytes: u64) {
-    let said = Command::new("df").args(["--output=avail", "-B1"]).arg(&disk.0).output().expect("df runs");
-    let said = String::from_utf8_lossy(&said.stdout).into_owned();
-    let free: u64 = said.lines().last().and_then(|l| l.trim().parse().ok()).expect("the free bytes");
+pub(crate) fn leave_free(disk: &SmallDisk, bytes: u64) {
+    let free = df(disk, "avail");
     let others = fs::OpenOptions::new().create(true).append(true).open(disk.0.join("others")).expect("a file");
     let mut left = free.saturating_sub(bytes);
     let chunk = [1; 4096];
@@ -178,32 +176,103 @@ fn leave_free(disk: &SmallDisk, bytes: u64) {
     }
 }
 
-#[test]
-#[ignore = "needs root, to mount a file system"]
-fn a_server_can_start_on_a_full_disk() {
-    let dir = tempfile::tempdir().expect("a directory");
-    let Some(disk) = SmallDisk::new(dir.path(), DISK_MIB) else { return };
-    let mut server = start_on(&disk, "0.1");
-    fill(&server, &disk, 8);
+/// Lets a server without retention by disk space write blocks, and kills it. Returns the blocks.
+fn fill_without_retention(disk: &SmallDisk, count: usize) -> Vec<PathBuf> {
+    let mut server = start_with_flags(disk, "0.1", &["-pyroscopedb.retention-policy-disable=true"]);
+    fill(&server, disk, count);
     // On a busy machine flushes lag, and their replay would need more space than the deletion of these few blocks frees.
     wait_for_cut_heads(&server);
     server.kill();
-    let mut before = blocks(&disk);
+    let mut found = blocks(disk);
     // The kill can leave an incomplete block, which the server may delete.
-    before.retain(|block| block.join("meta.json").exists());
-    leave_free(&disk, 0);
-    server.start_again();
+    found.retain(|block| block.join("meta.json").exists());
+    found
+}
+
+/// Makes the disk as small as its content and `free_bytes`, so that no other files are needed to fill it.
+fn shrink(disk: &SmallDisk, free_bytes: u64) {
+    remount(disk, &format!("size={}", df(disk, "used") + free_bytes));
+}
+
+fn remount(disk: &SmallDisk, option: &str) {
+    let status = Command::new("mount").args(["-o", &format!("remount,{option}")]).arg(&disk.0).status();
+    assert!(status.expect("mount runs").success());
+}
+
+fn df(disk: &SmallDisk, column: &str) -> u64 {
+    let said = Command::new("df").args([&format!("--output={column}"), "-B1"]).arg(&disk.0).output().expect("df runs");
+    String::from_utf8_lossy(&said.stdout).lines().last().and_then(|line| line.trim().parse().ok()).expect("a number")
+}
+
+fn push_small(server: &Server, function: &str) -> (u16, String) {
     let now = SystemClock::default().now_millis() / 1000;
-    until("a successful push", || match server.client().push_folded("full", now, "main;afterwards 1\n") {
-        Ok((200, _)) => Ok(()),
-        other => Err(format!("{other:?}")),
+    server.client().push_folded("full", now, &format!("main;{function} 1\n")).expect("an answer")
+}
+
+fn push_until_accepted(server: &Server, function: &str) {
+    until("a successful push", || match push_small(server, function) {
+        (200, _) => Ok(()),
+        (_, text) => Err(text),
     });
-    assert!(holds(&server, now - 600, "afterwards"));
+    assert!(holds(server, SystemClock::default().now_millis() / 1000 - 600, function));
+}
+
+fn losses(server: &Server) -> Vec<Value> {
+    let listed: Value =
+        serde_json::from_str(&server.client().get("/api/v1/losses").expect("the losses")).expect("JSON");
+    listed["losses"].as_array().expect("a list").clone()
+}
+
+#[test]
+#[ignore = "needs root, to mount a file system"]
+fn a_server_that_starts_on_a_disk_full_of_profiles_deletes_the_oldest_and_lists_the_loss() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let Some(disk) = SmallDisk::new(dir.path(), DISK_MIB) else { return };
+    let before = fill_without_retention(&disk, 12);
+    shrink(&disk, 0);
+    let server = start_on(&disk, "0.1");
+    push_until_accepted(&server, "afterwards");
     let left = blocks(&disk);
     assert!(
         !left.contains(&before[0]) && left.contains(&before[before.len() - 1]),
         "only the oldest blocks must be deleted"
     );
+    let listed = losses(&server);
+    assert!(matches!(&listed[..], [one] if one["kind"] == "space" && one["name"] == "disk"), "{listed:?}");
+}
+
+#[test]
+#[ignore = "needs root, to mount a file system"]
+fn other_files_cost_no_profiles_and_pushes_are_refused_until_they_are_gone() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let Some(disk) = SmallDisk::new(dir.path(), DISK_MIB) else { return };
+    let before = fill_without_retention(&disk, 8);
+    leave_free(&disk, 0);
+    // A file beside the tenants is no profile either.
+    let others = disk.0.join("bucket/others");
+    fs::rename(disk.0.join("others"), &others).expect("a move");
+    let server = start_on(&disk, "0.25");
+    server.wait_for_log("other files have more than a third");
+    let (status, refusal) = push_small(&server, "refused");
+    assert!(status == 503 && refusal.contains("is nearly full"), "{status} {refusal}");
+    fs::remove_file(others).expect("a deletion");
+    push_until_accepted(&server, "afterwards");
+    assert!(before.iter().all(|block| block.join("meta.json").exists()));
+    assert_eq!(losses(&server), Vec::<Value>::new());
+}
+
+#[test]
+#[ignore = "needs root, to mount a file system"]
+fn pushes_are_refused_for_the_disk_of_the_bucket_although_that_of_the_log_has_room() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let Some(disk) = SmallDisk::new(dir.path(), DISK_MIB) else { return };
+    let server = Server::start(&[&format!("-storage.filesystem.dir={}", disk.0.join("bucket").display())]);
+    assert_eq!(push_small(&server, "before").0, 200);
+    leave_free(&disk, 512 << 10);
+    let (status, refusal) = push_small(&server, "refused");
+    assert!(status == 503 && refusal.contains("pushes need 1 MiB of free space"), "{status} {refusal}");
+    fs::remove_file(disk.0.join("others")).expect("a deletion");
+    assert_eq!(push_small(&server, "afterwards").0, 200);
 }
 
 #[test]
@@ -213,11 +282,11 @@ fn the_oldest_blocks_are_deleted_if_no_inodes_are_free() {
     let Some(disk) = SmallDisk::mount(dir.path(), "size=256m,nr_inodes=400") else { return };
     let server = start_on(&disk, "0.1");
     fill(&server, &disk, 16);
+    wait_for_cut_heads(&server);
     let before = blocks(&disk);
-    // Other files use all remaining inodes.
-    let others = disk.0.join("others");
-    fs::create_dir(&others).expect("a folder");
-    (0..).take_while(|n: &u32| fs::File::create(others.join(n.to_string())).is_ok()).for_each(drop);
+    signal(server.pid(), "STOP");
+    remount(&disk, &format!("nr_inodes={}", df(&disk, "iused") + 1));
+    signal(server.pid(), "CONT");
     let rng = SeededRng::new(8);
     let now = SystemClock::default().now_millis() / 1000;
     let mut pushed = 0;
@@ -235,20 +304,16 @@ fn the_oldest_blocks_are_deleted_if_no_inodes_are_free() {
 fn blocks_with_hard_links_are_not_all_deleted() {
     let dir = tempfile::tempdir().expect("a directory");
     let Some(disk) = SmallDisk::new(dir.path(), DISK_MIB) else { return };
-    let server = start_on(&disk, "0.1");
-    fill(&server, &disk, 12);
-    // A flush would rename files during the copy.
-    signal(server.pid(), "STOP");
+    let before = fill_without_retention(&disk, 12);
     let copied = Command::new("cp").arg("-al").arg(disk.0.join("bucket")).arg(disk.0.join("backup")).status();
-    signal(server.pid(), "CONT");
     assert!(copied.expect("cp runs").success());
-    let before = fs::read_dir(disk.0.join("backup/anonymous/blocks")).expect("the copy").count();
-    leave_free(&disk, 1 << 20);
+    shrink(&disk, 256 << 10);
+    let server = start_on(&disk, "0.1");
     server.wait_for_log("deleting blocks does not free it");
     // The server checks the disk many times during this delay.
     thread::sleep(Duration::from_secs(2));
     let left = blocks(&disk).len();
-    assert!(left >= before, "only {left} of {before} blocks remain");
+    assert!(left >= before.len(), "only {left} of {} blocks remain", before.len());
     let metrics = server.client().get("/metrics").expect("the metrics");
     let stopped = r#"flamestore_compactor_disk_retention_stopped{reason="nothing_freed"} 1"#;
     assert!(metrics.contains(stopped), "{metrics}");
@@ -354,7 +419,9 @@ fn the_blocks_of_an_unfinished_flush_are_not_deleted_for_space() {
         rounds += 1;
     }
     server.wait_for_log("blocks written");
-    leave_free(&disk, 0);
+    signal(server.pid(), "STOP");
+    shrink(&disk, 0);
+    signal(server.pid(), "CONT");
     server.wait_for_log("only the newest blocks are left");
     for client in &clients {
         assert_eq!(client.cpu("{}", now - 60, now + 60).total / 10_000_000, (rounds * (STACKS + 1)) as i64);

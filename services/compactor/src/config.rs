@@ -4,9 +4,9 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use flamestore_admin::AdminConfig;
+use flamestore_bucket_config::DiskRules;
 use flamestore_compaction::{BlockLimits, PlanConfig};
 use flamestore_config::Config;
-use flamestore_config::sections::Backend;
 use flamestore_model::TenantId;
 
 /// Time for the flush, added to the maximum age of a head. After that, no more blocks of a past window are expected.
@@ -17,20 +17,12 @@ const QUERY_BYTES_PER_NODE: usize = 64;
 /// A query then reads the profiles of a service in a block in about ten parts.
 const QUERY_BYTES_PER_PROFILE: usize = 8;
 
-/// The blocks of large heads are much smaller than the heads.
-const MAX_FLUSH_BYTES: u64 = 128 << 20;
-
-/// Longer than the commit interval of btrfs and ZFS, after which they free deleted space.
-const DISK_SETTLE: Duration = Duration::from_secs(45);
-
 #[derive(Debug, Clone)]
 pub struct CompactorConfig {
     pub admin: AdminConfig,
     pub compaction_interval: Duration,
     pub enforcement_interval: Duration,
     pub plan: PlanConfig,
-    /// Whether a large index may have brief entries.
-    pub brief_index: bool,
     /// Folder for temporary files of merges. Other processes must not use it.
     pub data_dir: PathBuf,
     /// Number of concurrent jobs.
@@ -44,25 +36,10 @@ pub struct CompactorConfig {
     pub disabled_tenants: Vec<String>,
 }
 
-/// The free space to keep on a disk. Blocks are deleted only if both `min_free_bytes` and `min_free_share` are
-/// violated: a share alone would waste much of a large disk, and an absolute size much of a small one.
-#[derive(Debug, Clone, PartialEq)]
-pub struct DiskRules {
-    pub dir: PathBuf,
-    pub min_free_bytes: u64,
-    /// Fraction of the disk, 0 to 1.
-    pub min_free_share: f64,
-    /// Bytes that a flush may need. They are kept free too, but at most a quarter of the disk.
-    pub flush_bytes: u64,
-    /// Maximum time until the file system reports deleted bytes as free.
-    pub settle: Duration,
-}
-
 impl CompactorConfig {
     pub fn of(config: &Config) -> Self {
         let compactor = &config.compactor;
         let db = &config.pyroscopedb;
-        let local = config.storage.backend == Backend::Filesystem && !db.disable_enforcement;
         let longest = compactor.block_ranges.iter().copied().fold(Duration::from_hours(24), Duration::max);
         let in_a_query = |bytes_each: usize| match config.querier.max_query_bytes {
             0 => u64::MAX,
@@ -81,20 +58,13 @@ impl CompactorConfig {
                     max_service_nodes: in_a_query(QUERY_BYTES_PER_NODE),
                     max_service_profiles: in_a_query(QUERY_BYTES_PER_PROFILE),
                     day_nanos: i64::try_from(longest.as_nanos()).unwrap_or(i64::MAX),
-                    max_version: u32::try_from(compactor.block_version).unwrap_or(u32::MAX),
+                    max_version: flamestore_block::VERSION,
                 },
             },
-            brief_index: compactor.brief_index,
             data_dir: compactor.data_dir.clone(),
             concurrency: compactor.compaction_concurrency,
             max_time_on_tenant: compactor.max_compaction_time,
-            disk: local.then(|| DiskRules {
-                dir: config.storage.filesystem_dir.clone(),
-                min_free_bytes: db.min_free_disk_gb.saturating_mul(1 << 30),
-                min_free_share: db.min_disk_available_share,
-                flush_bytes: (config.ingester.max_head_bytes as u64).saturating_mul(2).min(MAX_FLUSH_BYTES),
-                settle: DISK_SETTLE,
-            }),
+            disk: DiskRules::of(config),
             enabled_tenants: compactor.enabled_tenants.clone(),
             disabled_tenants: compactor.disabled_tenants.clone(),
         }

@@ -1,58 +1,22 @@
 //! Measures free disk space and decides if blocks must be deleted.
 
-use std::path::Path;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use flamestore_block::Meta;
+use flamestore_bucket_config::{DiskRules, Resource, Space};
 use flamestore_model::Fault;
 
-use crate::config::DiskRules;
-use crate::system;
-
-/// Number of files that must be free on a large disk, enough for a flush of a thousand tenants.
-const MAX_FREE_FILES: u64 = 10_000;
-
-/// A limited resource of a file system.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Resource {
-    Bytes,
-    /// Inodes. Some file systems have a fixed number of them.
-    Files,
-}
-
-impl Resource {
-    pub(crate) const ALL: [Resource; 2] = [Resource::Bytes, Resource::Files];
-
-    /// The unit in the log.
-    pub(crate) const fn as_str(self) -> &'static str {
-        match self {
-            Resource::Bytes => "bytes",
-            Resource::Files => "files (inodes)",
-        }
-    }
-
-    /// The part that a block uses.
-    pub(crate) fn used_by(self, block: &Meta) -> u64 {
-        match self {
-            Resource::Bytes => block.stats.bytes,
-            // With the folder of the block.
-            Resource::Files => block.needed_keys().count().max(block.files.len()) as u64 + 1,
-        }
-    }
-}
-
-/// Size and free space of a file system, in bytes or in files.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Space {
-    /// 0 if the resource is not limited.
-    pub total: u64,
-    /// Free space for users other than root.
-    pub free: u64,
-}
+/// The unit of `MetadataExt::blocks`.
+const SECTOR_BYTES: u64 = 512;
 
 /// Reports the space of the disk that has the blocks.
 pub trait Disk: Send + Sync {
     fn space(&self, dir: &Path, resource: Resource) -> Result<Space, Fault>;
+
+    /// Returns how much of the disk of `dir` some folders use. It may block for long.
+    fn used_by(&self, dir: &Path, folders: Vec<PathBuf>, resource: Resource) -> u64;
 }
 
 /// Uses the file system of this machine.
@@ -61,9 +25,27 @@ pub struct FileSystem;
 
 impl Disk for FileSystem {
     fn space(&self, dir: &Path, resource: Resource) -> Result<Space, Fault> {
-        system::space(dir, resource).map_err(|e| {
-            Fault::unavailable(format!("cannot read the free disk space of {}", dir.display())).caused_by(e)
-        })
+        Space::of(dir, resource)
+    }
+
+    /// Files that vanish or cannot be read do not count, which can only prevent a deletion.
+    fn used_by(&self, dir: &Path, folders: Vec<PathBuf>, resource: Resource) -> u64 {
+        let device = |path: &Path| path.metadata().map(|found| found.dev()).ok();
+        let mut unread = Vec::from_iter(folders.into_iter().filter(|folder| device(folder) == device(dir)));
+        let mut used = 0;
+        while let Some(folder) = unread.pop() {
+            for entry in folder.read_dir().into_iter().flatten().flatten() {
+                let Ok(found) = entry.metadata() else { continue };
+                used += match resource {
+                    Resource::Bytes => found.blocks() * SECTOR_BYTES,
+                    Resource::Files => 1,
+                };
+                if found.is_dir() {
+                    unread.push(entry.path());
+                }
+            }
+        }
+        used
     }
 }
 
@@ -77,11 +59,15 @@ pub(crate) struct DiskLimit<'a> {
 impl DiskLimit<'_> {
     /// The number of bytes or files that must be free.
     pub(crate) fn required(self, space: Space) -> u64 {
-        let share = (space.total as f64 * self.rules.min_free_share.clamp(0.0, 1.0)) as u64;
-        match (self.rules.min_free_bytes.min(share), self.resource) {
-            (0, _) => 0,
-            (asked, Resource::Bytes) => asked.max(self.rules.flush_bytes.min(space.total / 4)),
-            (_, Resource::Files) => share.min(MAX_FREE_FILES),
+        self.rules.required(self.resource, space)
+    }
+
+    /// The part that a block uses.
+    pub(crate) fn used_by(self, block: &Meta) -> u64 {
+        match self.resource {
+            Resource::Bytes => block.stats.bytes,
+            // With the folder of the block.
+            Resource::Files => block.needed_keys().count().max(block.files.len()) as u64 + 1,
         }
     }
 
@@ -95,10 +81,18 @@ impl DiskLimit<'_> {
         space.free < self.required(space)
     }
 
-    /// Returns whether the disk may be full before the next regular check.
+    /// Returns whether pushes may be refused before the next regular check.
     pub(crate) fn is_urgent(self, space: Space) -> bool {
-        space.free < self.required(space) / 16
+        space.free < self.required(space) / 2
     }
+}
+
+/// Returns whether profiles that use `own` have filled the disk themselves: they have at least two thirds of the used space.
+///
+/// A disk with an operating system beside a large history passes. One on which a temporary file has taken the free half does not.
+pub(crate) fn is_filled_by_profiles(space: Space, own: u64) -> bool {
+    let of_others = space.total.saturating_sub(space.free).saturating_sub(own);
+    own / 2 >= of_others
 }
 
 /// Compares the deleted bytes or files with those that became free. Space that other processes use in the meantime is counted
@@ -191,7 +185,14 @@ mod tests {
     use super::*;
 
     fn rules() -> DiskRules {
-        DiskRules { dir: "/".into(), min_free_bytes: 10, min_free_share: 0.05, flush_bytes: 0, settle: Duration::ZERO }
+        DiskRules {
+            dir: "/".into(),
+            log_dir: "/".into(),
+            min_free_bytes: 10,
+            min_free_share: 0.05,
+            flush_bytes: 0,
+            settle: Duration::ZERO,
+        }
     }
 
     fn limit(rules: &DiskRules, resource: Resource) -> DiskLimit<'_> {
@@ -199,33 +200,16 @@ mod tests {
     }
 
     #[test]
-    fn a_disk_is_short_only_if_both_rules_are_violated() {
-        let is_short = |total, free| limit(&rules(), Resource::Bytes).is_short(Space { total, free });
-        assert!(!is_short(100, 6), "5 of 100 are enough");
-        assert!(is_short(100, 3));
-        assert!(!is_short(1000, 10), "10 are enough free space, regardless of the fraction");
-        assert!(is_short(1000, 4));
-    }
-
-    #[test]
-    fn space_for_a_flush_is_required_on_small_disks() {
-        let space = |total| Space { total, free: 0 };
-        let required =
-            |total, flush_bytes| limit(&DiskRules { flush_bytes, ..rules() }, Resource::Bytes).required(space(total));
-        assert_eq!((required(100, 8), required(100, 80), required(1000, 8)), (8, 25, 10));
-        let nothing = DiskRules { min_free_bytes: 0, flush_bytes: 80, ..rules() };
-        for resource in Resource::ALL {
-            assert_eq!(limit(&nothing, resource).required(space(100)), 0, "nobody asked for free space");
-        }
-    }
-
-    #[test]
-    fn free_files_are_required_where_their_number_is_limited() {
-        let rules = rules();
-        let files = limit(&rules, Resource::Files);
-        let required = |total| files.required(Space { total, free: 0 });
-        assert_eq!((required(1000), required(100_000_000), required(0)), (50, MAX_FREE_FILES, 0));
-        assert!(!files.is_short(Space { total: 0, free: 0 }), "btrfs has no such limit");
+    fn profiles_fill_a_disk_only_with_two_thirds_of_its_used_space() {
+        let nearly_full = Space { total: 100, free: 4 };
+        assert_eq!(
+            [10, 55, 63, 64, 96].map(|own| is_filled_by_profiles(nearly_full, own)),
+            [false, false, false, true, true]
+        );
+        assert!(
+            is_filled_by_profiles(Space { total: 100, free: 49 }, 45),
+            "half of the disk may be required to be free"
+        );
     }
 
     fn freed_space(frees: &[u64]) -> FreedSpace {
@@ -267,11 +251,13 @@ mod tests {
     }
 
     #[test]
-    fn a_real_disk_has_a_size() {
-        for resource in Resource::ALL {
-            let space = FileSystem.space(Path::new("/"), resource).unwrap();
-            assert!(space.free <= space.total && (space.total > 0 || resource == Resource::Files));
-            assert!(FileSystem.space(Path::new("/no/such/place"), resource).is_err());
+    fn only_the_named_folders_on_the_same_disk_count() {
+        let dir = tempfile::tempdir().unwrap();
+        std::fs::create_dir_all(dir.path().join("tenant/blocks")).unwrap();
+        for file in ["tenant/blocks/a", "tenant/b", "of-another-program"] {
+            std::fs::write(dir.path().join(file), "1").unwrap();
         }
+        let folders = vec![dir.path().join("tenant"), dir.path().join("absent"), "/dev".into()];
+        assert_eq!(FileSystem.used_by(dir.path(), folders, Resource::Files), 3);
     }
 }

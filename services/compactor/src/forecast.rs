@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use flamestore_bucket_config::Resource;
 use flamestore_index::View;
 use flamestore_model::TenantId;
 
-use crate::disk::{DiskLimit, Resource};
+use crate::disk::DiskLimit;
 use crate::run::Compactor;
 
 /// The growth is the mean of this time, which includes a weekend.
@@ -110,7 +111,7 @@ impl Compactor {
             tracing::warn!(
                 target: "compactor", holds_hours = forecast.history_seconds() as u64 / 3600,
                 "compactor: retention: the disk is too small for the retention period, so the oldest blocks will be deleted \
-                 early: enlarge it, or shorten the retention"
+                 early, or pushes refused: enlarge it, or shorten the retention"
             );
         }
     }

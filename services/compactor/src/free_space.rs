@@ -1,13 +1,15 @@
-//! Deletes the oldest blocks if the disk is nearly full, and stops if that does not free space.
+//! Deletes the oldest blocks if profiles have nearly filled the disk, and stops if that does not free space.
 
 use std::time::Duration;
 
 use flamestore_block::{Meta, Ulid};
+use flamestore_bucket_config::{Resource, Space};
 use flamestore_compaction::{ExpiredBlock, removable};
 use flamestore_index::{Index, Snapshot, View};
 use flamestore_model::Fault;
+use flamestore_tasks::blocking;
 
-use crate::disk::{DiskLimit, FailedAttempt, FreedSpace, Resource, Space};
+use crate::disk::{DiskLimit, FailedAttempt, FreedSpace, is_filled_by_profiles};
 use crate::run::{Compactor, FoundTenant};
 use crate::sweep::block_folder;
 
@@ -28,16 +30,20 @@ pub(crate) enum RetentionStopped {
     NothingFreed,
     /// Only the newest blocks are left.
     MinimumKept,
+    /// Profiles have too small a share of the disk to be the cause.
+    OtherFiles,
 }
 
 impl RetentionStopped {
-    pub(crate) const ALL: [RetentionStopped; 2] = [RetentionStopped::NothingFreed, RetentionStopped::MinimumKept];
+    pub(crate) const ALL: [RetentionStopped; 3] =
+        [RetentionStopped::NothingFreed, RetentionStopped::MinimumKept, RetentionStopped::OtherFiles];
 
     /// The label value in metrics.
     pub(crate) const fn as_str(self) -> &'static str {
         match self {
             RetentionStopped::NothingFreed => "nothing_freed",
             RetentionStopped::MinimumKept => "minimum_kept",
+            RetentionStopped::OtherFiles => "other_files",
         }
     }
 }
@@ -59,7 +65,7 @@ struct Tenant {
 
 impl Compactor {
     /// Frees space on a full disk. It deletes blocks that are already marked first, then the oldest blocks of all
-    /// tenants. Blocks are deleted before the index is written, because a full disk cannot store a new snapshot.
+    /// tenants, unless other files have filled the disk. Blocks are deleted before the index is written, because a full disk cannot store a new snapshot.
     ///
     /// It stops if the disk has enough free space, if deleted bytes do not become free, or if only the newest blocks
     /// are left. The total size of those is a quarter of the required free space. An error of a tenant or a block does
@@ -114,7 +120,11 @@ impl Compactor {
         if !has_swept {
             freed_space.restart();
         }
-        let (stopped, deleted) = self.delete_oldest(limit, &mut tenants, &mut freed_space).await;
+        let (stopped, deleted) = if self.is_short_for_other_files(limit, &tenants).await? {
+            (Some(RetentionStopped::OtherFiles), Ok(()))
+        } else {
+            self.delete_oldest(limit, &mut tenants, &mut freed_space).await
+        };
         last = last.and(deleted);
         for tenant in tenants.iter().filter(|t| !t.expired.is_empty()) {
             last = last.and(self.mark_deleted(tenant).await);
@@ -159,6 +169,20 @@ impl Compactor {
         self.parts.disk.space(&limit.rules.dir, limit.resource)
     }
 
+    /// Only the folders of the tenants and the log count as profiles, because other programs may write beside them.
+    async fn is_short_for_other_files(&self, limit: DiskLimit<'_>, tenants: &[Tenant]) -> Result<bool, Fault> {
+        let DiskLimit { rules, resource } = limit;
+        if !limit.is_short(self.space(limit)?) {
+            return Ok(false);
+        }
+        let of_tenants = tenants.iter().map(|tenant| rules.dir.join(tenant.index.tenant().as_str()));
+        let folders = of_tenants.chain([rules.log_dir.clone()]).collect();
+        let disk = self.parts.disk.clone();
+        let dir = rules.dir.clone();
+        let own = blocking(move || disk.used_by(&dir, folders, resource)).await?;
+        Ok(!is_filled_by_profiles(self.space(limit)?, own))
+    }
+
     /// Deletes blocks one by one until the disk has enough free space. Returns the reason if it stopped earlier, and
     /// the last error.
     async fn delete_oldest(
@@ -174,7 +198,7 @@ impl Compactor {
             Err(fault) => return (None, Err(fault)),
         };
         let blocks: Vec<Meta> = tenants.iter().flat_map(|t| t.view.live.iter().cloned()).collect();
-        let mut removable = removable(&blocks, limit.min_kept(space), |block| limit.resource.used_by(block))
+        let mut removable = removable(&blocks, limit.min_kept(space), |block| limit.used_by(block))
             .into_iter()
             .filter(|block| !flushing.contains(&block.ulid));
         let mut deleted = 0;
@@ -246,7 +270,7 @@ impl Compactor {
         self.delete_block_measured(tenant.index.tenant(), block.ulid, measure).await?;
         tenant.deleted.push(block.ulid);
         let meta = tenant.view.live.iter().find(|meta| meta.ulid == block.ulid);
-        freed_space.deleted(meta.map_or(0, |meta| limit.resource.used_by(meta)));
+        freed_space.deleted(meta.map_or(0, |meta| limit.used_by(meta)));
         Ok(())
     }
 
@@ -303,6 +327,7 @@ impl Compactor {
             for block in expired {
                 snapshot.kill(block.ulid, block.why, now_ms);
             }
+            self.end_expired_losses_for_space(index.tenant(), snapshot);
             holes = self.new_holes(index.tenant(), snapshot, &view.snapshot.holes);
             snapshot.dead.iter_mut().filter(|d| deleted.contains(&d.ulid)).for_each(|d| d.bytes = 0);
             Ok(())
@@ -336,6 +361,11 @@ fn report_stopped(state: &mut DiskState, stopped: Option<RetentionStopped>, spac
             target: "compactor", %dir, free, required, unit,
             "compactor: retention: the disk is nearly full, and only the newest blocks are left, which are kept: \
              the write-ahead log or something else fills the disk"
+        ),
+        Some(RetentionStopped::OtherFiles) => tracing::error!(
+            target: "compactor", %dir, free, required, unit,
+            "compactor: retention: the disk is nearly full, but other files have more than a third of its used space, so no \
+             profiles are deleted: free space, or pushes will be refused"
         ),
         None => tracing::info!(
             target: "compactor", %dir, free, required, unit, "compactor: retention: the disk has enough free space again"

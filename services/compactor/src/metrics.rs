@@ -61,8 +61,8 @@ metrics! {
         compaction_range_seconds: Histogram["level"] = "pyroscope_compaction_range_seconds", span_seconds;
         /// Blocks marked to be deleted.
         blocks_marked_for_deletion_total: Counter["reason"] = "pyroscope_compactor_blocks_marked_for_deletion_total";
-        /// 1 if retention stopped on a nearly full disk, because deleting freed no space (nothing_freed) or only the
-        /// newest blocks remain (minimum_kept).
+        /// 1 if retention stopped on a nearly full disk, because deleting freed no space (nothing_freed), only the
+        /// newest blocks remain (minimum_kept), or other files fill it (other_files).
         retention_stopped: Gauge["reason"] = "flamestore_compactor_disk_retention_stopped";
         /// Estimated length of the history that the disk of the bucket can hold; 0 if it is unknown.
         disk_history_seconds: Gauge = "flamestore_compactor_disk_history_seconds";

@@ -64,6 +64,14 @@ impl Compactor {
         snapshot.holes.iter().filter(|hole| !known.contains(hole)).cloned().collect()
     }
 
+    /// A deletion for space is a loss only while the retention would have kept its profiles. After that, holes tell what the
+    /// summaries lack.
+    pub(crate) fn end_expired_losses_for_space(&self, tenant: &TenantId, snapshot: &mut Snapshot) {
+        let limits = self.admin.parts.overrides.of(tenant);
+        let kept_from_nanos = limits.kept_from_nanos(self.admin.deletion_clock.now_nanos());
+        snapshot.losses.retain(|loss| !loss.part.is_for_space() || loss.range.to_nanos >= kept_from_nanos);
+    }
+
     pub(crate) fn report_marked(&self, tenant: &TenantId, marked: &[ExpiredBlock]) {
         for block in marked {
             tracing::info!(

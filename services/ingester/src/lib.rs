@@ -1,6 +1,7 @@
 //! The ingester: decodes uploads, logs them, keeps them in memory and flushes them as blocks.
 
 mod admission;
+mod bucket_disk;
 mod config;
 mod duplicates;
 mod lookups;

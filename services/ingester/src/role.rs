@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use async_trait::async_trait;
+use flamestore_bucket_config::DiskRules;
 use flamestore_contract::{AnswerSender, Health, Ingester, Lookup, Presence, Query, Unlisted};
 use flamestore_engine::{Engine, EngineParts, Evicted, Replayed, identity};
 use flamestore_ingest::{Upload, UploadResult, UploadStore};
@@ -21,12 +22,12 @@ use flamestore_telemetry::metrics::gauge;
 use tokio_util::sync::CancellationToken;
 
 use crate::admission::{Admission, Turn};
-use crate::config;
 use crate::duplicates::Duplicates;
 use crate::lookups::Lookups;
 use crate::metrics::{HeadMetrics, Recorder, WalMetrics};
 use crate::successor::Successor;
 use crate::writer::IndexWriter;
+use crate::{bucket_disk, config};
 
 /// Delay before a start that needs the bucket is tried again.
 const RETRY_DELAY: Duration = Duration::from_secs(2);
@@ -55,6 +56,8 @@ struct IngesterRole {
     writer: Option<IndexWriter>,
     admission: Arc<Admission>,
     uploads: UploadStore,
+    disk_rules: Option<DiskRules>,
+    shares_disk_with_bucket: bool,
     lookups: Arc<Lookups>,
     successor: Successor,
     recorder: Arc<Recorder>,
@@ -98,10 +101,13 @@ async fn build(context: Arc<Context>) -> Result<Arc<dyn Component>, Fault> {
         }
     };
     let uploads = UploadStore { ingester, overrides: context.overrides.clone(), clock, rng };
+    let shares_disk_with_bucket = config::shares_disk_with_bucket(&context, &bucket);
     let successor =
         Successor { context: context.clone(), engine: engine.clone(), lookups: lookups.clone(), bucket, me };
     let role = Arc::new(IngesterRole {
         admission: Admission::new(SLOTS_PER_CORE * cores(), context.clock.clone()),
+        disk_rules: DiskRules::of(&context.config),
+        shares_disk_with_bucket,
         context,
         engine,
         writer,
@@ -153,7 +159,7 @@ impl Component for IngesterRole {
             })?;
         }
         if let Err(fault) = self.engine.release().await {
-            tracing::warn!(%fault, "cannot delete the copy of the log; the next start or another ingester will");
+            tracing::warn!(%fault, "cannot delete the WAL archive; the next start or another ingester will");
         }
         if self.writer.is_some() {
             tokio::time::sleep(LAST_QUERIES).await;
@@ -272,6 +278,9 @@ impl IngesterRole {
     /// Refuses a push that cannot be stored in time. One of this process has already waited for the memory for decoding.
     async fn admit(&self, tenant: &TenantId, bytes: u64, time_left: Option<Duration>) -> Result<Option<Turn>, Fault> {
         self.serving()?;
+        if let Some(rules) = &self.disk_rules {
+            bucket_disk::check(rules, || if self.shares_disk_with_bucket { self.engine.stats().log_bytes } else { 0 })?;
+        }
         if !self.context.is_standalone {
             self.engine.check_memory()?;
         }

@@ -22,7 +22,7 @@ struct Losses {
 #[serde(rename_all = "camelCase")]
 struct LossRow {
     kind: &'static str,
-    /// The id of the block or of the ingester, or the cause of a hole.
+    /// The id of the block or of the ingester, or the cause of a hole or of a deletion for space.
     name: String,
     from_ms: i64,
     until_ms: i64,
@@ -54,6 +54,8 @@ impl LossRow {
 
     fn of_loss(Loss { part, range }: &Loss) -> Self {
         match part {
+            &LostPart::DISK => LossRow::new("space", "disk".into(), *range),
+            &LostPart::SIZE => LossRow::new("space", "size".into(), *range),
             LostPart::Block(block) => LossRow::new("block", block.to_string(), *range),
             LostPart::Log(ingester) => LossRow::new("log", ingester.clone(), *range),
             LostPart::DamagedRecords(ingester) => LossRow::new("log", format!("{ingester} (damaged)"), *range),

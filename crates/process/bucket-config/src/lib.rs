@@ -1,9 +1,14 @@
 //! Opens the bucket of the configuration, for the server and for `flamectl`.
 
+mod disk;
+mod system;
+
 use flamestore_config::Config;
 use flamestore_config::sections::{Backend, S3Section, StorageSection};
 use flamestore_model::Fault;
 use flamestore_objstore::{Bucket, Environment, azure, environment, gcs, s3};
+
+pub use disk::{DiskRules, Resource, Space};
 
 /// Opens the bucket without asking it anything; `flamestore_objstore::self_test` tries it.
 pub fn open(config: &Config) -> Result<Bucket, Fault> {

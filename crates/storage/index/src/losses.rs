@@ -5,7 +5,7 @@ use flamestore_block::Ulid;
 use flamestore_model::{Completeness, Missing, TimeRange};
 use serde::{Deserialize, Serialize};
 
-use crate::snapshot::Snapshot;
+use crate::snapshot::{Snapshot, Why};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Loss {
@@ -22,6 +22,26 @@ pub enum LostPart {
     Log(String),
     /// Records in the log of this ingester.
     DamagedRecords(String),
+}
+
+impl LostPart {
+    /// All blocks that were deleted for a full disk, and for a size limit. They are stored as blocks with ids that no real one has,
+    /// because a reader refuses a snapshot with a kind of part that it does not know.
+    pub const DISK: LostPart = LostPart::Block(Ulid(u128::MAX));
+    pub const SIZE: LostPart = LostPart::Block(Ulid(u128::MAX - 1));
+
+    /// Returns `None` if a deletion for this reason is no loss.
+    pub(crate) fn of_deleted(why: Why) -> Option<Self> {
+        match why {
+            Why::Disk => Some(LostPart::DISK),
+            Why::Size => Some(LostPart::SIZE),
+            Why::Compaction | Why::Retention | Why::Deletion => None,
+        }
+    }
+
+    pub fn is_for_space(&self) -> bool {
+        matches!(*self, LostPart::DISK | LostPart::SIZE)
+    }
 }
 
 impl Loss {
@@ -49,7 +69,61 @@ impl Snapshot {
         }
     }
 
+    /// Ends a loss for the time after `gone_until_nanos`.
+    pub(crate) fn shorten_loss(&mut self, part: &LostPart, gone_until_nanos: Option<i64>) {
+        for loss in self.losses.iter_mut().filter(|loss| loss.part == *part) {
+            loss.range.to_nanos = loss.range.to_nanos.min(gone_until_nanos.unwrap_or(i64::MIN));
+        }
+        self.losses.retain(|loss| loss.part != *part || !loss.range.is_empty());
+    }
+
     pub(crate) fn end_loss(&mut self, part: &LostPart) {
         self.losses.retain(|loss| loss.part != *part);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use flamestore_block::Meta;
+
+    use super::*;
+    use crate::view::tests::meta;
+
+    fn block(id: i64) -> Meta {
+        Meta { min_time_nanos: id * 10, max_time_nanos: id * 10 + 9, ..meta(id as u128, 0) }
+    }
+
+    fn after_deletions(reasons: &[Why]) -> Snapshot {
+        let mut snapshot = Snapshot::empty("t");
+        for (id, why) in (1..).zip(reasons) {
+            snapshot.add(block(id));
+            snapshot.kill(block(id).ulid, *why, 0);
+        }
+        snapshot
+    }
+
+    fn loss(part: LostPart, from_nanos: i64, to_nanos: i64) -> Loss {
+        Loss { part, range: TimeRange { from_nanos, to_nanos } }
+    }
+
+    #[test]
+    fn only_deletions_for_space_are_losses_with_one_for_each_cause() {
+        let reasons = [Why::Retention, Why::Disk, Why::Disk, Why::Size, Why::Deletion, Why::Compaction];
+        assert_eq!(after_deletions(&reasons).losses, [loss(LostPart::DISK, 20, 39), loss(LostPart::SIZE, 40, 49)]);
+    }
+
+    #[test]
+    fn restored_blocks_shorten_their_loss() {
+        let mut snapshot = after_deletions(&[Why::Retention, Why::Size, Why::Size]);
+        snapshot.restore(block(3), Some(29));
+        assert_eq!(snapshot.losses, [loss(LostPart::SIZE, 20, 29)]);
+        snapshot.restore(block(2), Some(19));
+        assert_eq!(snapshot.losses, []);
+    }
+
+    #[test]
+    fn losses_for_space_are_stored_as_blocks() {
+        let json = r#"[{"block":"7ZZZZZZZZZZZZZZZZZZZZZZZZZ"},{"block":"7ZZZZZZZZZZZZZZZZZZZZZZZZY"}]"#;
+        assert_eq!(serde_json::from_str::<[LostPart; 2]>(json).unwrap(), [LostPart::DISK, LostPart::SIZE]);
     }
 }

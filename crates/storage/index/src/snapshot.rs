@@ -209,7 +209,7 @@ impl Snapshot {
         }
     }
 
-    /// Returns whether the blocks are written as [brief](Meta::is_brief) entries, which version 0.2 cannot read.
+    /// Returns whether the blocks are written as [brief](Meta::is_brief) entries.
     pub fn is_brief(&self) -> bool {
         self.version == BRIEF
     }
@@ -257,6 +257,9 @@ impl Snapshot {
         let evicted_before_nanos = self.evicted_until_nanos.filter(|_| why.is_eviction());
         if why.is_eviction() {
             self.record_eviction(&meta);
+        }
+        if let Some(part) = LostPart::of_deleted(why) {
+            self.add_loss(part, meta.range());
         }
         let dead = Dead {
             ulid,
@@ -326,7 +329,9 @@ impl Snapshot {
     /// in other blocks that stay evicted.
     pub fn restore(&mut self, meta: Meta, gone_until_nanos: Option<i64>) {
         if let Ok(at) = self.dead.binary_search_by_key(&meta.ulid, |d| d.ulid) {
-            self.dead.remove(at);
+            if let Some(part) = LostPart::of_deleted(self.dead.remove(at).why) {
+                self.shorten_loss(&part, gone_until_nanos);
+            }
             self.undo_eviction(&meta, gone_until_nanos);
             self.apply_later_deletions(&meta);
             self.list_again(meta);

@@ -1,11 +1,12 @@
 //! A simulated file system of a fixed size.
 
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::SeqCst};
 use std::time::Duration;
 
-use flamestore_compactor::config::DiskRules;
-use flamestore_compactor::{CompactorConfig, Disk, Resource, Space};
+use flamestore_bucket_config::{DiskRules, Resource, Space};
+use flamestore_compactor::{CompactorConfig, Disk};
 use flamestore_model::Fault;
 use flamestore_objstore::BucketOperation;
 use flamestore_objstore_testing::Verdict;
@@ -20,6 +21,8 @@ const TOTAL: u64 = 1 << 40;
 pub(crate) struct FakeDisk {
     store: Arc<InMemory>,
     of_others: AtomicU64,
+    /// Whether those files belong to another program. Otherwise they stand for further profiles.
+    are_others_foreign: AtomicBool,
     /// Whether deleted objects still use space, as with a file system snapshot.
     keeps_deleted: AtomicBool,
     in_snapshots: AtomicU64,
@@ -32,7 +35,14 @@ impl FakeDisk {
         let store = Arc::default();
         let (keeps_deleted, in_snapshots) = (AtomicBool::new(false), AtomicU64::new(0));
         let (of_others, max_files) = (AtomicU64::new(0), AtomicU64::new(0));
-        Arc::new(FakeDisk { store, of_others, keeps_deleted, in_snapshots, max_files })
+        Arc::new(FakeDisk {
+            store,
+            of_others,
+            are_others_foreign: false.into(),
+            keeps_deleted,
+            in_snapshots,
+            max_files,
+        })
     }
 
     pub(crate) fn store(&self) -> Arc<InMemory> {
@@ -66,6 +76,12 @@ impl FakeDisk {
     pub(crate) fn fill_up_to(&self, free: u64) {
         let used = self.of_objects() + self.in_snapshots.load(SeqCst);
         self.of_others.store((TOTAL - free).saturating_sub(used), SeqCst);
+    }
+
+    /// Like `fill_up_to`, with the files of another program.
+    pub(crate) fn fill_with_foreign_files(&self, free: u64) {
+        self.are_others_foreign.store(true, SeqCst);
+        self.fill_up_to(free);
     }
 
     /// From now on deleted objects still use space.
@@ -103,6 +119,14 @@ impl Disk for FakeDisk {
             Resource::Files => self.files(),
         })
     }
+
+    fn used_by(&self, _: &std::path::Path, _: Vec<PathBuf>, resource: Resource) -> u64 {
+        match resource {
+            Resource::Bytes if self.are_others_foreign.load(SeqCst) => self.of_objects(),
+            Resource::Bytes => self.of_objects() + self.of_others.load(SeqCst),
+            Resource::Files => self.objects().len() as u64,
+        }
+    }
 }
 
 /// Requires one free byte, so only the newest block is always kept.
@@ -111,5 +135,12 @@ pub(crate) fn one_byte_free(config: &mut CompactorConfig) {
 }
 
 pub(crate) fn free(min_free_bytes: u64) -> DiskRules {
-    DiskRules { dir: "/".into(), min_free_bytes, min_free_share: 0.5, flush_bytes: 0, settle: Duration::ZERO }
+    DiskRules {
+        dir: "/".into(),
+        log_dir: "/".into(),
+        min_free_bytes,
+        min_free_share: 0.5,
+        flush_bytes: 0,
+        settle: Duration::ZERO,
+    }
 }

@@ -6,13 +6,17 @@ use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
 use std::time::Duration;
 
 use flamestore_block::Meta;
-use flamestore_compactor::config::DiskRules;
-use flamestore_model::ProfileId;
+use flamestore_bucket_config::DiskRules;
+use flamestore_clock::Clock;
+use flamestore_compactor::CompactorConfig;
+use flamestore_contract::Reader;
+use flamestore_index::{Index, Loss, LostPart};
+use flamestore_model::{Missing, ProfileId, TimeRange};
 use futures::TryStreamExt;
 
 use crate::disk::free;
 use crate::same::{filled, live};
-use crate::support::{EventCounts, Pushed, World, runtime};
+use crate::support::{EventCounts, Pushed, RETENTION_NANOS, World, all, runtime, tenant_of};
 
 /// Returns the blocks of both tenants, the oldest first.
 async fn blocks(world: &World) -> Vec<Meta> {
@@ -23,6 +27,55 @@ async fn blocks(world: &World) -> Vec<Meta> {
 
 fn bytes(blocks: &[Meta]) -> u64 {
     blocks.iter().map(|b| b.stats.bytes).sum()
+}
+
+async fn losses(world: &World, tenant: u8) -> Vec<Loss> {
+    Index::new(world.bucket.clone(), tenant_of(tenant), world.clock.clone()).view(1).await.unwrap().snapshot.losses
+}
+
+#[test]
+fn no_block_is_deleted_for_the_files_of_another_program() {
+    runtime().block_on(async {
+        let world = filled(|config| config.disk = Some(free(80_000))).await;
+        let before = blocks(&world).await;
+        world.setup.disk.fill_with_foreign_files(0);
+        world.compactor().make_room().await.unwrap();
+        assert_eq!(blocks(&world).await, before);
+        world.check("on a full disk").await;
+    });
+}
+
+#[test]
+fn a_deletion_for_space_is_a_loss_until_the_retention_has_passed() {
+    for part in [LostPart::DISK, LostPart::SIZE] {
+        runtime().block_on(async {
+            let change: fn(&mut CompactorConfig) = match part {
+                LostPart::DISK => |config| config.disk = Some(free(20_000)),
+                _ => |config| config.admin.max_tenant_bytes = Some(15_000),
+            };
+            let world = filled(change).await;
+            let before = [live(&world, 0).await, live(&world, 1).await];
+            world.setup.disk.fill_up_to(if part == LostPart::DISK { 1_000 } else { 1 << 30 });
+            world.compactor().make_room().await.unwrap();
+            for _ in 0..2 {
+                world.compactor().clean_all().await.unwrap();
+            }
+            for (tenant, before) in (0..).zip(before) {
+                let left = live(&world, tenant).await;
+                let gone = before.iter().filter(|block| left.iter().all(|kept| kept.ulid != block.ulid));
+                let range = gone.map(Meta::range).reduce(TimeRange::span).expect("each tenant has lost a block");
+                assert_eq!(losses(&world, tenant).await, [Loss { part: part.clone(), range }]);
+                let later = TimeRange { from_nanos: range.to_nanos + 1, to_nanos: world.clock.now_nanos() };
+                for (asked, is_marked) in [(range, true), (later, false)] {
+                    let answer = world.engine().points(&tenant_of(tenant), &all(asked)).await.unwrap();
+                    assert_eq!(answer.completeness.lacks(&Missing::LostBlock), is_marked);
+                }
+            }
+            world.clock.advance(Duration::from_nanos(RETENTION_NANOS as u64));
+            world.compactor().clean_all().await.unwrap();
+            assert_eq!([losses(&world, 0).await, losses(&world, 1).await], [[], []]);
+        });
+    }
 }
 
 #[test]

@@ -77,7 +77,7 @@ impl IndexWriter {
         let (registration, index, clock) = (self.registration(tenant), self.index(tenant), &self.context.clock);
         let mut published = registration.edit.lock().await;
         registration.checked_nanos.store(clock.monotonic_nanos(), Ordering::Relaxed);
-        // Processes of version 0.1 remove an entry in a later snapshot, without a fence.
+        // The stamp does not show a later snapshot that lacks the entry, so the latest one is still read now and then.
         if let Some((stamp, _)) = published.seen.filter(|(_, read_nanos)| clock.since(*read_nanos) < MAX_CHECK_INTERVAL)
             && index.stamp(stamp.seq).await? == Some(stamp)
         {

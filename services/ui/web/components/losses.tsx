@@ -13,7 +13,13 @@ const HOLES: Record<string, string> = {
   lost: 'A damaged or missing summary',
 };
 
+const SPACE: Record<string, string> = {
+  disk: 'Profiles that were deleted for a full disk',
+  size: 'Profiles that were deleted for the size limit',
+};
+
 function describe({ kind, name }: Loss): string {
+  if (kind === 'space') return SPACE[name] ?? name;
   if (kind === 'hole') return HOLES[name] ?? name;
   return kind === 'log' ? `Unflushed profiles of ${name}` : `Block ${name}`;
 }
