@@ -11,12 +11,13 @@ use flamestore_tests::certificates::TestCa;
 use flamestore_tests::member::{Member, shared_directory};
 use flamestore_tests::run::run;
 use flamestore_tests::server::DEFAULT_TIMEOUTS;
+use flamestore_tests::stores::{FaultyProxy, S3};
 use flamestore_tests::{Server, files, preload, until};
 use serde_json::{Value, json};
 
 use super::monitored::{CPU, HOUR, Monitored, pprof};
 use super::{has, now_seconds, read};
-use crate::crash::full_disk::{SmallDisk, stacks, start_with_flags};
+use crate::crash::full_disk::{SmallDisk, leave_free, stacks, start_with_flags};
 
 const MEMORY: [&str; 2] = ["inuse_space", "bytes"];
 const EVER_FIRED: &str = "max_over_time(ALERTS[1h])";
@@ -24,7 +25,7 @@ const EVER_FIRED: &str = "max_over_time(ALERTS[1h])";
 /// Returns the groups of a file of rules, with short durations.
 fn quick_rules(name: &str) -> Vec<Value> {
     let mut text = read(&format!("deploy/prometheus/rules/{name}.yaml"));
-    let windows = [("[5m]", "[15s]"), ("[10m]", "[15s]"), ("[1d:5m]", "[1h:1s]")];
+    let windows = [("[3m]", "[15s]"), ("[5m]", "[15s]"), ("[10m]", "[15s]"), ("[1d:5m]", "[1h:1s]")];
     let seconds = [("* 3600", "* 3"), ("> 360", "> 10"), ("> 180", "> 10"), ("> 60", "> 2"), ("7 * 86400", "Inf")];
     for (real, quick) in windows.into_iter().chain(seconds) {
         text = text.replace(real, quick);
@@ -111,7 +112,7 @@ fn service_alerts_name_the_services_whose_profiles_grew() {
 }
 
 #[test]
-#[ignore = "long: waits two minutes for the alerts; needs Prometheus, prlimit and root"]
+#[ignore = "long: waits two minutes for the alerts; needs Prometheus, versitygw, prlimit and root"]
 fn health_alerts_fire_after_their_faults() {
     if !has("prometheus") {
         return;
@@ -131,7 +132,7 @@ fn health_alerts_fire_after_their_faults() {
     break_bucket(&cluster);
     kill_processes(&mut cluster);
     lose_log(&mut cluster);
-    break_log_copy(&cluster);
+    break_archive(&cluster);
     overflow_heads(&cluster);
     lose_history(&cluster);
     fill_disk(&cluster);
@@ -214,14 +215,16 @@ fn lose_log(cluster: &mut Monitored) {
     until_fired(cluster, &["FlamestoreLogLost"], || ());
 }
 
-fn break_log_copy(cluster: &Monitored) {
-    let server = Server::start(&["-ingester.log-copy=async"]);
+fn break_archive(cluster: &Monitored) {
+    let store = S3::start().expect("versitygw");
+    let proxy = FaultyProxy::start(store.addr(), 1);
+    proxy.inject_faults(false);
+    let server = Server::start(&Vec::from_iter(proxy.flags(store.flags()).iter().map(String::as_str)));
     scrape_only(cluster, &server);
-    // The first upload would create this folder. All uploads fail while it is a link to itself.
-    let logs = server.bucket().join("recovery@flamestore/logs");
-    std::os::unix::fs::symlink(&logs, &logs).unwrap();
-    assert_eq!(server.client().push_folded("shop", now_seconds(), "main 1\n").unwrap().0, 200);
-    until_fired(cluster, &["FlamestoreLogCopyLagging"], || ());
+    proxy.deny_all();
+    until_fired(cluster, &["FlamestoreAcknowledgingFromDisk", "FlamestoreLogCopyLagging"], || {
+        assert_eq!(server.client().push_folded("shop", now_seconds(), "main 1\n").unwrap().0, 200);
+    });
 }
 
 /// Each push fills the heads. They are too small if that takes less than a fifteenth of their maximum age.
@@ -306,6 +309,7 @@ fn fill_disk(cluster: &Monitored) {
     until_fired(cluster, &["FlamestoreVolumeTooSmall", "FlamestoreDeletingForSpace"], || {
         server.client().push_folded("shop", now_seconds() - 2 * HOUR, &stacks(0, &rng)).unwrap();
     });
+    until_fired(cluster, &["FlamestoreDiskFull"], || leave_free(&disk, 0));
 }
 
 fn break_credentials(cluster: &Monitored) {

@@ -48,11 +48,21 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The copy of the log of {{ $labels.instance }} is {{ $value | humanizeDuration }} behind"
+          summary: "The WAL archive of {{ $labels.instance }} is {{ $value | humanizeDuration }} behind"
           description: "The profiles of that time are on one disk only. With log_copy: sync, the process refuses pushes."
           runbook: docs/operations/runbook.md#flamestorelogcopylagging
+      - alert: FlamestoreAcknowledgingFromDisk
+        # The wait is longer than the window, so that one slow upload raises no alert.
+        expr: increase(flamestore_wal_acknowledged_from_disk_total[3m]) > 0
+        for: 4m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} acknowledges pushes before they are in the bucket"
+          description: "The bucket fails or is slow. Until the WAL archive has caught up, the loss of this disk loses profiles."
+          runbook: docs/operations/runbook.md#flamestoreacknowledgingfromdisk
       - alert: FlamestoreLogLost
-        # A new process can count the loss before its first scrape, which increase() does not see. The takeover of an async copy
+        # A new process can count the loss before its first scrape, which increase() does not see. The takeover of an archive that may lag
         # often loses nothing, so it is left to FlamestoreLossOpen.
         expr: |
           (increase(flamestore_wal_lost_total[1h]) > 0
@@ -64,7 +74,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} reports that acknowledged profiles may be lost"
-          description: "An ingester is gone without a copy of its log, a log is damaged, or an index has gone back. In the last case, answers are not marked as partial."
+          description: "An ingester is gone without a WAL archive, a log is damaged, or an index has gone back. In the last case, answers are not marked as partial."
           runbook: docs/operations/runbook.md#flamestoreloglost
       - alert: FlamestoreFlushFailing
         expr: increase(pyroscope_head_flushed_blocks_total{job=~".*flamestore.*", status="failed"}[5m]) > 0
@@ -138,7 +148,7 @@ groups:
           severity: warning
         annotations:
           summary: "The disk of {{ $labels.instance }} holds only about {{ $value | humanizeDuration }} of profiles"
-          description: "That is less than the retention period. When the disk is full, the oldest profiles are deleted."
+          description: "That is less than the retention period. When the disk is full, the oldest profiles are deleted, or pushes are refused."
           runbook: docs/operations/runbook.md#flamestorevolumetoosmall
       - alert: FlamestoreDeletingForSpace
         # A new process can delete before its first scrape, which increase() does not see.
@@ -153,6 +163,15 @@ groups:
           summary: "{{ $labels.instance }} deletes the oldest profiles because its disk is nearly full"
           description: "The history is shorter than the retention period."
           runbook: docs/operations/runbook.md#flamestoredeletingforspace
+      - alert: FlamestoreDiskFull
+        expr: flamestore_compactor_disk_retention_stopped == 1
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is nearly full, and no profiles are deleted for it: {{ $labels.reason }}"
+          description: "Pushes are refused when the rest is used up, and most SDKs lose what is refused."
+          runbook: docs/operations/runbook.md#flamestorediskfull
       - alert: FlamestoreSuddenExpiry
         expr: flamestore_compactor_suddenly_expired > 0
         for: 0m

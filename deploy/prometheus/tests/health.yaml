@@ -61,9 +61,33 @@ tests:
               instance: flamestore:4040
               job: flamestore
             exp_annotations:
-              summary: The copy of the log of flamestore:4040 is 10m 0s behind
+              summary: The WAL archive of flamestore:4040 is 10m 0s behind
               description: 'The profiles of that time are on one disk only. With log_copy: sync, the process refuses pushes.'
               runbook: docs/operations/runbook.md#flamestorelogcopylagging
+
+  - name: FlamestoreAcknowledgingFromDisk
+    interval: 1m
+    input_series:
+      - series: 'flamestore_wal_acknowledged_from_disk_total{instance="flamestore:4040", job="flamestore"}'
+        values: '0x29 5x29 5+10x20 205x20'
+    alert_rule_test:
+      - alertname: FlamestoreAcknowledgingFromDisk
+        eval_time: 31m
+      - alertname: FlamestoreAcknowledgingFromDisk
+        eval_time: 33m
+      - alertname: FlamestoreAcknowledgingFromDisk
+        eval_time: 1h10m
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              instance: flamestore:4040
+              job: flamestore
+            exp_annotations:
+              summary: flamestore:4040 acknowledges pushes before they are in the bucket
+              description: The bucket fails or is slow. Until the WAL archive has caught up, the loss of this disk loses profiles.
+              runbook: docs/operations/runbook.md#flamestoreacknowledgingfromdisk
+      - alertname: FlamestoreAcknowledgingFromDisk
+        eval_time: 1h25m
 
   - name: FlamestoreLogLost
     interval: 1m
@@ -84,12 +108,12 @@ tests:
               job: flamestore
             exp_annotations:
               summary: flamestore:4040 reports that acknowledged profiles may be lost
-              description: An ingester is gone without a copy of its log, a log is damaged, or an index has gone back. In the last case, answers are not marked as partial.
+              description: An ingester is gone without a WAL archive, a log is damaged, or an index has gone back. In the last case, answers are not marked as partial.
               runbook: docs/operations/runbook.md#flamestoreloglost
       - alertname: FlamestoreLogLost
         eval_time: 2h40m
 
-  - name: the takeover of an async copy is not critical
+  - name: the takeover of an archive that may lag is not critical
     interval: 1m
     input_series:
       - series: 'flamestore_wal_lost_total{instance="flamestore:4040", job="flamestore"}'
@@ -121,7 +145,7 @@ tests:
               job: flamestore
             exp_annotations:
               summary: flamestore:4040 reports that acknowledged profiles may be lost
-              description: An ingester is gone without a copy of its log, a log is damaged, or an index has gone back. In the last case, answers are not marked as partial.
+              description: An ingester is gone without a WAL archive, a log is damaged, or an index has gone back. In the last case, answers are not marked as partial.
               runbook: docs/operations/runbook.md#flamestoreloglost
       - alertname: FlamestoreLogLost
         eval_time: 2h10m
@@ -739,7 +763,7 @@ tests:
               job: flamestore
             exp_annotations:
               summary: The disk of flamestore:4040 holds only about 2d 0h 0m 0s of profiles
-              description: That is less than the retention period. When the disk is full, the oldest profiles are deleted.
+              description: That is less than the retention period. When the disk is full, the oldest profiles are deleted, or pushes are refused.
               runbook: docs/operations/runbook.md#flamestorevolumetoosmall
       - alertname: FlamestoreVolumeTooSmall
         eval_time: 2h10m
@@ -768,6 +792,27 @@ tests:
               runbook: docs/operations/runbook.md#flamestoredeletingforspace
       - alertname: FlamestoreDeletingForSpace
         eval_time: 7h10m
+
+  - name: FlamestoreDiskFull
+    interval: 1m
+    input_series:
+      - series: 'flamestore_compactor_disk_retention_stopped{instance="flamestore:4040", job="flamestore", reason="other_files"}'
+        values: '0x29 1 1 0x27 1x30'
+    alert_rule_test:
+      - alertname: FlamestoreDiskFull
+        eval_time: 31m
+      - alertname: FlamestoreDiskFull
+        eval_time: 1h10m
+        exp_alerts:
+          - exp_labels:
+              severity: critical
+              instance: flamestore:4040
+              job: flamestore
+              reason: other_files
+            exp_annotations:
+              summary: 'The disk of flamestore:4040 is nearly full, and no profiles are deleted for it: other_files'
+              description: Pushes are refused when the rest is used up, and most SDKs lose what is refused.
+              runbook: docs/operations/runbook.md#flamestorediskfull
 
   - name: FlamestoreBucketFailing by throttling
     interval: 1m
