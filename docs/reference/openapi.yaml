@@ -606,7 +606,7 @@ paths:
     get:
       operationId: listLosses
       tags: [blocks]
-      summary: List the times of lost blocks and logs, and the holes in summaries
+      summary: List the times of lost blocks and logs, of deletions for space, and of holes in summaries
       description: Queries that overlap a loss are partial.
       responses:
         "200":
@@ -1747,7 +1747,7 @@ components:
     RetryAfter: { description: Seconds; present if a retry can succeed., schema: { type: integer } }
   responses:
     Stored:
-      description: The profiles are synced to disk, and with `ingester.log_copy=sync` copied to the bucket. A retry gets the same response.
+      description: The profiles are synced to disk, and with an object store uploaded to the WAL archive. A retry gets the same response.
       headers:
         X-Flamestore-Profiles: { description: Number of stored profiles., schema: { type: integer } }
         X-Flamestore-Totals: { description: "From `/ingest`: the stored sum of each profile type, as `type=value,type=value`.", schema: { type: string } }
@@ -1881,8 +1881,8 @@ components:
             type: object
             required: [kind, name, fromMs, untilMs]
             properties:
-              kind: { type: string, enum: [block, log, hole] }
-              name: { type: string, description: "The ULID of the block, the name of the ingester, or the cause of the hole." }
+              kind: { type: string, enum: [block, log, space, hole] }
+              name: { type: string, description: "The ULID of the block, the name of the ingester, `disk` or `size` for a deletion for space, or the cause of the hole." }
               services: { type: array, items: { type: string }, description: "Absent if any service may be affected." }
               fromMs: { type: integer }
               untilMs: { type: integer }
@@ -1963,7 +1963,7 @@ components:
         heartbeat_ms: { type: integer, format: int64 }
         clock_skew_ms: { type: integer, format: int64 }
         withdrawn: { type: boolean, description: "It is cut off, cannot call other members, or has a wrong certificate or clock." }
-        copied_lsn: { type: [integer, "null"], description: The last record of an idle ingester whose async copy has its whole log. }
+        copied_lsn: { type: [integer, "null"], description: The last record of an idle ingester whose WAL archive has its whole log. }
         share: { type: [number, "null"] }
     # The next schemas are generated from the types of crates/query/report by its test `schemas`.
     Absence:

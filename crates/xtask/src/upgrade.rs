@@ -8,7 +8,11 @@ use crate::dependency_cache;
 use crate::shell::{Failure, cargo_command, command, finish, output, target_dir};
 use crate::test_run;
 
-const TEST: &str = "cluster::faults::every_profile_counts_once_during_upgrades_and_faults";
+const TESTS: [&str; 3] = [
+    "cluster::faults::every_profile_counts_once_during_upgrades_and_faults",
+    "cluster::open_upgrade::an_open_cluster_stays_open_with_one_setting",
+    "cluster::open_upgrade::an_open_cluster_gets_credentials_and_a_secret",
+];
 
 pub(crate) fn test(revision: Option<&str>) -> Result<(), Failure> {
     let revision = match revision {
@@ -21,8 +25,11 @@ pub(crate) fn test(revision: Option<&str>) -> Result<(), Failure> {
     }
     let suite = test_run::build(Some("tests"))?;
     let other = build(&commit)?;
-    eprintln!("xtask: running {TEST} with {}", other.display());
-    test_run::run_one(&suite, TEST, &[("FLAMESTORE_OTHER_RELEASE", &other.to_string_lossy())])
+    for test in TESTS {
+        eprintln!("xtask: running {test} with {}", other.display());
+        test_run::run_one(&suite, test, &[("FLAMESTORE_OTHER_RELEASE", &other.to_string_lossy())])?;
+    }
+    Ok(())
 }
 
 /// Returns the last commit of the previous release. The commit after a release sets the next version, so no tag is needed.

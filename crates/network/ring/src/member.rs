@@ -91,7 +91,7 @@ pub struct Member {
     /// It is cut off, cannot call other members, or has a wrong clock.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_withdrawn: bool,
-    /// The last LSN of an idle ingester whose `async` WAL archive has its whole log. It changes often, so it counts as a part of the
+    /// The last LSN of an idle ingester whose WAL archive has its whole log. It changes often, so it counts as a part of the
     /// heartbeat.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub copied_lsn: Option<u64>,

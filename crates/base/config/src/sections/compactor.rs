@@ -29,7 +29,7 @@ section! {
         enforcement_interval: Duration = "5m",
             active("pyroscopedb.enforcement_interval", "pyroscopedb.retention-policy-enforcement-interval")
             .also(&["pyroscopedb.retention_policy_enforcement_interval"]), positive;
-        /// Disables retention by disk space.
+        /// Disables retention by disk space, and the refusal of pushes on a nearly full disk.
         disable_enforcement: bool = "false",
             active("pyroscopedb.disable_enforcement", "pyroscopedb.retention-policy-disable")
             .also(&["pyroscopedb.retention_policy_disable"]);
