@@ -77,6 +77,23 @@ fn an_open_cluster_gets_credentials_and_a_secret() {
     });
 }
 
+#[test]
+#[ignore = "run it with `cargo xtask upgrade-test`"]
+fn a_distributor_without_credentials_does_not_start_into_the_previous_release() {
+    in_own_network(|| {
+        let dir = tempfile::tempdir().unwrap();
+        let mut flags = shared_directory(&dir.path().join("bucket"));
+        flags.push(secret_flag(&dir.path().join("secret"), "the secret of the cluster"));
+        flags.push(format!("-server.http-listen-address={OUTSIDE}"));
+        let ingesters = [Member::start_as(previous_release(), "ingester", "ingester", &flags, &[])];
+        let mut distributor = Member::start_as(previous_release(), "distributor", "distributor", &flags, &ingesters);
+        distributor.server.stop();
+        distributor.server.set_program(binary());
+        let log = distributor.fail_to_start(&[], &ingesters);
+        assert!(log.contains("-auth.file") && log.contains("-auth.open=true"), "{log}");
+    });
+}
+
 fn previous_release() -> PathBuf {
     std::env::var_os("FLAMESTORE_OTHER_RELEASE").expect("the program of the previous release").into()
 }

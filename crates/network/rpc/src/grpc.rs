@@ -174,8 +174,8 @@ mod tests {
 
     #[test]
     fn timeouts_have_a_unit() {
-        let read =
-            |text: &str| timeout(&HeaderMap::from_iter([("grpc-timeout".parse().unwrap(), text.parse().unwrap())]));
+        let value = |text: &str| http::HeaderValue::from_bytes(text.as_bytes()).unwrap();
+        let read = |text: &str| timeout(&HeaderMap::from_iter([("grpc-timeout".parse().unwrap(), value(text))]));
         assert_eq!(read("20S"), Some(Duration::from_secs(20)));
         assert_eq!(read("250m"), Some(Duration::from_millis(250)));
         for bad in ["", "S", "123456789S", "5x", "ü"] {

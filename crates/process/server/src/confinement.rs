@@ -16,6 +16,9 @@ use futures::TryStreamExt;
 use crate::context::Context;
 use crate::version;
 
+const ROUTE_REMEDIES: &str = "set -auth.file=FILE to require credentials, or -auth.open=true to let every machine push, \
+                              read and delete profiles as before. If only this machine uses the server, set \
+                              -server.http-listen-address=127.0.0.1, and give no other port an address beyond loopback";
 const CLUSTER_REMEDIES: &str = "give all members the same -cluster.secret-file, or set -auth.open=true to let every \
                                 process that reaches them join, and so read and delete all profiles";
 
@@ -66,30 +69,38 @@ pub(crate) fn is_loopback(address: &str) -> bool {
     }
 }
 
-/// Fails if the process would refuse machines that the release which filled its bucket has served. `ports` are the
-/// addresses that take pushes.
+/// Fails if the process would refuse machines that an earlier release has served. `ports` are the addresses that take
+/// pushes.
 pub(crate) async fn check_upgrade(context: &Context, ports: &[SocketAddr]) -> Result<(), Fault> {
-    let Context { config, opened_bucket, .. } = context;
-    let Some(bucket) = opened_bucket.get() else { return Ok(()) };
-    if !is_of_earlier_release(config, bucket).await? {
-        return Ok(());
+    let config = &context.config;
+    let remedies = unserved_machines(config, ports);
+    let is_upgrade = match context.opened_bucket.get() {
+        Some(bucket) => is_of_earlier_release(config, bucket).await?,
+        None => remedies.is_some() && joins_earlier_release(context).await,
+    };
+    match remedies {
+        Some(remedies) if is_upgrade => Err(Fault::invalid(format!(
+            "the profiles were stored by a release that served every machine, but this process would serve only its own: {remedies}"
+        ))),
+        _ => Ok(()),
     }
-    let start =
-        "the stored profiles are from a release that served every machine, but this process would serve only its own";
+}
+
+/// Returns the remedies, if the settings invite other machines that the process will refuse.
+fn unserved_machines(config: &Config, ports: &[SocketAddr]) -> Option<String> {
     if confines_routes(config) && ports.iter().any(|port| !port.ip().to_canonical().is_loopback()) {
-        return Err(Fault::invalid(format!(
-            "{start}. Choose one: -auth.file=FILE to require credentials; -auth.open=true to let every machine push, read \
-             and delete profiles, as before; or -server.http-listen-address=127.0.0.1, and the same for each other port \
-             that has an address of its own, if only this machine uses the server"
-        )));
+        return Some(ROUTE_REMEDIES.to_owned());
     }
     let bound = &config.memberlist.bind_addr;
-    if confines_cluster(config) && (bound.is_empty() || !bound.iter().all(|address| is_loopback(address))) {
-        return Err(Fault::invalid(format!(
-            "{start}: {CLUSTER_REMEDIES}. If all members are on this machine, set -memberlist.bind-addr=127.0.0.1"
-        )));
-    }
-    Ok(())
+    let is_bound_to_loopback = !bound.is_empty() && bound.iter().all(|address| is_loopback(address));
+    (confines_cluster(config) && !is_bound_to_loopback)
+        .then(|| format!("{CLUSTER_REMEDIES}. If all members are on this machine, set -memberlist.bind-addr=127.0.0.1"))
+}
+
+/// A distributor has no data, so only the other members show that it is being upgraded.
+async fn joins_earlier_release(context: &Context) -> bool {
+    context.await_members().await;
+    context.cluster.members().iter().any(|member| member.version.starts_with("0.7."))
 }
 
 /// Every process marks an empty bucket before it stores a profile. So the mark is read after the profiles, which

@@ -2,6 +2,7 @@
 
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::time::Duration;
 
 use flamestore_config::{Config, Role};
 use flamestore_model::Fault;
@@ -12,12 +13,28 @@ use crate::context::{Context, Host};
 use crate::role::RoleSpec;
 use crate::version;
 
+/// Maximum wait for the first other member. The first process of a cluster has none.
+const JOIN_WAIT: Duration = Duration::from_secs(1);
+
 pub(crate) struct Membership {
     pub(crate) cluster: Arc<Cluster>,
     me: Mutex<Member>,
 }
 
 impl Context {
+    /// Waits a moment for the member table, if this process joins a cluster.
+    pub(crate) async fn await_members(&self) {
+        if self.config.memberlist.join_members.is_empty() {
+            return;
+        }
+        let me = self.me().id;
+        let is_alone = || self.cluster.members().iter().all(|member| member.id == me);
+        let mut changes = self.cluster.gossip().changed();
+        // Not `wait_for`: its predicate holds the lock of the channel, and the member table sends under its own lock.
+        let joined = async { while is_alone() && changes.changed().await.is_ok() {} };
+        let _ = tokio::time::timeout(JOIN_WAIT, joined).await;
+    }
+
     /// Tells the other members if [`Member::copied_lsn`] has changed.
     pub async fn announce_copied_lsn(&self, lsn: Option<u64>) {
         if std::mem::replace(&mut self.membership.me.lock().copied_lsn, lsn) != lsn {

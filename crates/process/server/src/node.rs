@@ -61,7 +61,7 @@ impl Node {
         let readiness = Readiness::default();
         let roles_ready = readiness.condition("roles");
         let not_stopping = readiness.condition("process");
-        roles_ready.fails("replaying the log");
+        roles_ready.fails("replaying the write-ahead log");
         not_stopping.holds();
         let needed_roles = roles.iter().filter_map(|spec| spec.needs).collect();
         Ok(Node { context, components, needed_roles, readiness, roles_ready, not_stopping })
@@ -165,7 +165,7 @@ async fn test_bucket(context: &Context) -> Result<(), Fault> {
     loop {
         match self_test::run(bucket, context.rng.next_u128()).await {
             Err(fault) if flamestore_objstore::is_disk_full(&fault) => {
-                tracing::error!(%fault, "the bucket is full: queries work, and new profiles stay in the log");
+                tracing::error!(%fault, "the bucket is full: queries work, and new profiles stay in the write-ahead log");
                 return Ok(());
             }
             Err(fault) if !bucket.is_remote() && flamestore_objstore::is_read_only(&fault) => {

@@ -29,7 +29,7 @@ pub(crate) async fn run(config: Config, roles: &[RoleSpec], clock: Arc<dyn Clock
         signals.next().await;
         stop.cancel();
         signals.next().await;
-        tracing::warn!("stopped at once: what is not in blocks yet is in the log");
+        tracing::warn!("stopped at once: the unflushed profiles stay in the write-ahead log");
     };
     tokio::select! {
         served = serve(config, roles, clock, &stop) => served,

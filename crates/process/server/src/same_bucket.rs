@@ -12,8 +12,6 @@ use crate::context::Context;
 use crate::node::TICK;
 
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
-/// Maximum wait for the first other member. The first process of a cluster has none.
-const JOIN_WAIT: Duration = Duration::from_secs(1);
 /// Time in which other processes that are starting may outvote those with another bucket.
 const VOTE_WAIT: Duration = Duration::from_secs(10);
 /// Time in which the members restore a missing id.
@@ -40,12 +38,7 @@ pub(crate) async fn identify(context: &Context) -> Result<(), Fault> {
 /// Waits for the member table, gives the bucket an id if it has none, and then checks the bucket.
 pub(crate) async fn check_at_start(context: &Context) -> Result<(), Fault> {
     let Some(bucket) = shared_bucket(context) else { return Ok(()) };
-    if !context.config.memberlist.join_members.is_empty() {
-        let mut changes = context.cluster.gossip().changed();
-        // Not `wait_for`: its predicate holds the lock of the channel, and the member table sends under its own lock.
-        let joined = async { while context.cluster.members().len() <= 1 && changes.changed().await.is_ok() {} };
-        let _ = tokio::time::timeout(JOIN_WAIT, joined).await;
-    }
+    context.await_members().await;
     let started = context.clock.monotonic_nanos();
     // The members restore their id when they see this process. The id appears only if the bucket is theirs.
     while context.me().bucket.is_empty()
