@@ -6,11 +6,18 @@ mod disks;
 mod restores;
 mod retries;
 
+use std::time::Duration;
+
+use tokio::time::timeout;
+
 use cluster::Cluster;
+
+/// Simulated time for a whole test. Without it, a process that waits for a held request would let the clock run forever.
+const LIMIT: Duration = Duration::from_secs(600);
 
 fn run(script: impl AsyncFn(&mut Cluster) + Sync) {
     crate::run_seeds(crate::seeds_or(0..2), async |seed, dir| {
-        script(&mut Cluster::new(seed, dir)).await;
-        Ok(())
+        let ended = timeout(LIMIT, script(&mut Cluster::new(seed, dir))).await;
+        ended.map_err(|_| "the test waits for a step that does not happen".to_owned())
     });
 }

@@ -65,8 +65,8 @@ fn answers_are_whole_or_marked_while_an_ingester_starts_on_the_disk_of_a_killed_
 
         // A query runs before each write of the start. Only the record of the single process tells queriers of its log.
         let is_put = |request: Request| matches!(request, Request::Put(..));
-        let mut write = cluster.hold(is_put);
         let ingester = cluster.spawn(pod).await;
+        let mut write = cluster.hold(is_put);
         assert_eq!(ingester.id(), name);
         let mut marked_with_record = 0;
         let mut whole_without_record = 0;
