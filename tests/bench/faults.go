@@ -47,7 +47,7 @@ func declareFaults(flags *flag.FlagSet) func(*bench) {
 	services := countFlag(flags, "services", 100, "services")
 	pods := countFlag(flags, "pods", 3, "pods of a service")
 	unflushed := flags.Duration("unflushed", time.Minute, "the pushes of this time are in the heads before the first fault")
-	realTime := flags.Bool("real-time", false, "take -unflushed for these pushes, so that the copy of the log has all its objects")
+	realTime := flags.Bool("real-time", false, "take -unflushed for these pushes, so that the WAL archive has all its objects")
 	roles := listFlag(flags, "roles", "role", "the `roles` that get faults", faultRoles, faultRoles)
 	kinds := listFlag(flags, "faults", "fault", "the `faults` of each role", faultKinds, faultKinds)
 	alerts := listFlag(flags, "alerts", "step", "the `steps` that check alerts, which require Prometheus", alertSteps, alertSteps)

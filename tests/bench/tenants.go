@@ -16,7 +16,7 @@ import (
 const (
 	smallTenantSamples = 20
 	tenantConnections  = 8
-	// afterFirstPushes covers the uploads that follow an acknowledgement, such as the copy of the log.
+	// afterFirstPushes covers the uploads that follow an acknowledgement, such as the WAL archive.
 	afterFirstPushes = 2 * time.Second
 )
 

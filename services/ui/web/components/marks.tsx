@@ -10,7 +10,7 @@ export function Marks({ of }: { of: readonly (Marked | undefined)[] }) {
   return (
     <details class="marks">
       <summary>
-        {marks.length > MOST_TITLES ? `${marks.length} notes on accuracy` : marks.map(({ title }) => title).join(' · ')}
+        {marks.length > MOST_TITLES ? `${marks.length} caveats` : marks.map(({ title }) => title).join(' · ')}
       </summary>
       {marks.map(({ id, text }) => (
         <p key={id}>{text}</p>

@@ -62,7 +62,8 @@ function Blocks({ of }: { of: Loaded<Block[] | null> }) {
               />
               {all.length === 0 ? (
                 <p class="quiet">
-                  Profiles are written to blocks every few minutes; until then they are in memory and in the log.
+                  Profiles are written to blocks every few minutes; until then they are in memory and in the write-ahead
+                  log.
                 </p>
               ) : (
                 <Table
