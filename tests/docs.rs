@@ -7,6 +7,7 @@ mod messages;
 mod names;
 mod openapi;
 mod snippets;
+mod terms;
 mod tutorial;
 mod warnings;
 
