@@ -45,7 +45,8 @@ pub(super) struct Member {
 #[derive(Debug)]
 pub(super) struct Answer {
     pub(super) reply: Reply,
-    counts: BTreeMap<usize, i64>,
+    /// How often each profile counts, by its number.
+    pub(super) counts: BTreeMap<usize, i64>,
 }
 
 impl Cluster {
@@ -194,7 +195,7 @@ impl Member {
         Answer { reply, counts }
     }
 
-    /// Waits for an answer that is neither partial nor reports duplicates.
+    /// Waits for an answer that is not partial, and reports neither duplicates nor a loss.
     pub(super) async fn whole_answer(&self) -> Answer {
         let asking = async {
             loop {
@@ -210,8 +211,13 @@ impl Member {
 }
 
 impl Answer {
-    pub(super) fn is_whole(&self) -> bool {
-        self.reply.status == 200 && self.reply.missing.is_none() && !self.reply.reports_duplicates
+    /// Whether the query has failed, or has not reached all members that it needs.
+    pub(super) fn is_partial(&self) -> bool {
+        self.reply.status != 200 || self.reply.missing.is_some()
+    }
+
+    fn is_whole(&self) -> bool {
+        !self.is_partial() && !self.reply.reports_duplicates && !self.reply.reports_loss
     }
 
     /// Asserts that the answer is whole, and has each of these profiles once and no other.

@@ -76,12 +76,10 @@ fn answers_are_whole_or_marked_while_an_ingester_starts_on_the_disk_of_a_killed_
                 sleep(PAUSE).await;
                 let has_record = cluster.record_of(&name).await.is_some_and(|record| record.is_standalone);
                 let answer = front.query().await;
-                println!("before the put of {key}: {answer:?}");
-                if answer.is_whole() {
-                    answer.assert_exact(&[&profile]);
-                }
-                marked_with_record += usize::from(has_record && !answer.is_whole());
-                whole_without_record += usize::from(!has_record && answer.is_whole());
+                let has_profile = answer.counts.get(&profile.number) == Some(&1);
+                assert!(has_profile || answer.is_partial(), "before the put of {key}: {answer:?}");
+                marked_with_record += usize::from(has_record && !has_profile);
+                whole_without_record += usize::from(!has_record && !answer.is_partial());
                 write = cluster.hold(is_put);
             }
         };
