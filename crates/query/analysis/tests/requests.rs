@@ -176,8 +176,7 @@ async fn a_comparison_makes_nine_reads() {
     assert_eq!((&*report.rows[0].name, report.rows[0].kind, reads), ("encode", RowKind::Slower, 9));
     assert_eq!([report.left.sum, report.right.sum], [10, 11].map(|cores| 3 * cores * 2 * HOUR_MS * 1_000_000));
     assert!((report.change.unwrap() - 0.1).abs() < 1e-9, "{report:?}");
-    assert_eq!(report.rows[0].costs, report.breakdown.map(|breakdown| breakdown.causes[0].costs));
-    assert!(report.rows[0].costs.is_some());
+    assert_eq!(report.rows[0].costs, report.breakdown.unwrap().causes[0].costs);
 }
 
 #[tokio::test]
