@@ -118,6 +118,15 @@ fn the_platform_overviews_file_loads_and_says_what_has_no_effect() {
 }
 
 #[test]
+fn the_keys_for_former_rollbacks_are_accepted_and_logged() {
+    let file = world(&[("c.yaml", "compactor: {block_version: 1, brief_index: false}")], &[]);
+    for args in ["-config.file=c.yaml", "-compactor.block-version=1 -compactor.brief-index=false"] {
+        let notes = run(args, &file).values.notes;
+        assert!(notes.len() == 2 && notes.iter().all(|note| note.contains("without effect")), "{notes:?}");
+    }
+}
+
+#[test]
 fn the_block_pyroscope_may_have_any_value() {
     for file in ["pyroscope: true", "pyroscope: []", "pyroscope: [a]"] {
         assert_eq!(run("-config.file=c.yaml", &world(&[("c.yaml", file)], &[])).values.notes.len(), 1, "{file}");
