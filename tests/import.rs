@@ -1,6 +1,7 @@
 //! Tests `flamectl import pyroscope`.
 
 mod recorded;
+mod setups;
 mod writer;
 
 use std::fs;

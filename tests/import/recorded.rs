@@ -1,80 +1,49 @@
-//! Imports buckets that Pyroscope has written, and compares the answers with its own. They are not part of the repository:
-//! `.ci/run import` names their folder.
+//! Imports buckets that Pyroscope has written, and compares the answers with its own.
+//!
+//! These buckets are not part of the repository. The tests therefore run only by their names, as in `.ci/run import`, and
+//! fail without the buckets. Each of [`BUCKETS`] is a folder with the objects in `bucket/`, and with Pyroscope's answers in
+//! `answers.json.gz`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use flamestore_pprof::decode;
+use flamestore_tests::Client;
 use flamestore_tests::gzip::gunzip;
-use flamestore_tests::member::shared_directory;
 use flamestore_tests::protobuf::{field, number};
 use flamestore_tests::stores::S3;
-use flamestore_tests::{Client, Server, files, until};
 use serde_json::{Value, json};
 
-use super::{TENANTS, spawn_import};
-use crate::cluster::support::{at, start_all_roles};
-use crate::flamectl::run_at;
+use super::setups::{import_after_a_kill, import_from_s3_into_a_cluster};
 
 const BUCKETS: [&str; 4] = ["v1/flushed", "v1/compacted", "v2/segments", "v2/compacted"];
-const FLAGS: [&str; 2] = [TENANTS, "-retention-period=0"];
 
-fn folder(bucket: &str) -> PathBuf {
-    PathBuf::from(std::env::var("FLAMESTORE_IMPORT_BUCKETS").expect("the folder of the buckets")).join(bucket)
+fn recordings() -> PathBuf {
+    let folder = std::env::var_os("FLAMESTORE_IMPORT_BUCKETS");
+    folder
+        .expect("FLAMESTORE_IMPORT_BUCKETS must name the buckets of Pyroscope, which are not in the repository")
+        .into()
 }
 
 #[test]
-#[ignore = "reads the buckets that FLAMESTORE_IMPORT_BUCKETS names"]
+#[ignore = "reads buckets of Pyroscope that are not in the repository: FLAMESTORE_IMPORT_BUCKETS"]
 fn one_process_gives_the_answers_of_pyroscope_after_a_killed_import() {
-    for bucket in BUCKETS.map(folder) {
-        // The server stores the first request, but does not answer it.
-        let mut server = Server::start(&[FLAGS[0], FLAGS[1], "-distributor.ingestion-artificial-delay=5m"]);
-        let (client, source) = (server.client(), bucket.join("bucket"));
-        let arguments = ["import", "pyroscope", source.to_str().unwrap()];
-        let mut first = spawn_import(&server, &source);
-        until("a request", || client.get("/metrics")?.find("received_samples_count{").ok_or("none".into()));
-        first.kill().unwrap();
-        first.wait().unwrap();
-        server.kill();
-        server.set_flags(FLAGS.map(String::from).into());
-        server.start_again();
-        let client = server.client();
-        run_at(client.url(), &arguments, b"").text();
-        compare(&client, &bucket);
-        server.stop();
-        server.start_again();
-        assert!(run_at(server.client().url(), &arguments, b"").text().contains("imported 0 profiles"));
-        compare(&server.client(), &bucket);
+    let recordings = recordings();
+    for name in BUCKETS {
+        let recording = recordings.join(name);
+        import_after_a_kill(&recording.join("bucket"), |client| compare(client, &recording));
     }
 }
 
 #[test]
-#[ignore = "reads the buckets that FLAMESTORE_IMPORT_BUCKETS names"]
+#[ignore = "reads buckets of Pyroscope that are not in the repository: FLAMESTORE_IMPORT_BUCKETS"]
 fn a_cluster_gives_the_answers_of_pyroscope_after_an_import_from_s3() {
+    let recordings = recordings();
     let Some(s3) = S3::start() else { return };
     for name in BUCKETS {
-        let (bucket, own) = (folder(name), tempfile::tempdir().unwrap());
-        upload(&s3, name, &bucket.join("bucket"));
-        let mut members = start_all_roles(&[shared_directory(own.path()), FLAGS.map(String::from).into()].concat());
-        let [writes, reads] = ["distributor", "query-frontend"].map(|role| at(&mut members, role).server.client());
-        until("a querier", || reads.clone().tenant("team-a").get("/api/v1/import/times"));
-        let (source, flags) = (format!("s3://{}/{name}", s3.settings().bucket), s3.flags());
-        let flags: Vec<String> = flags.iter().map(|flag| format!("-{flag}")).collect();
-        let mut arguments = vec!["import", "pyroscope", &source, "--query-url", reads.url()];
-        arguments.extend(flags.iter().map(String::as_str));
-        run_at(writes.url(), &arguments, b"").text();
-        at(&mut members, "ingester").server.stop();
-        compare(&reads, &bucket);
-    }
-}
-
-fn upload(s3: &S3, prefix: &str, folder: &Path) {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-    let bucket = runtime.block_on(async { flamestore_objstore::s3::open(&s3.settings(), prefix, &|_| None) }).unwrap();
-    for file in files(folder) {
-        let key = file.strip_prefix(folder).unwrap().to_str().unwrap();
-        runtime.block_on(bucket.put(key, fs::read(&file).unwrap().into())).unwrap();
+        let recording = recordings.join(name);
+        import_from_s3_into_a_cluster(&s3, name, &recording.join("bucket"), |client| compare(client, &recording));
     }
 }
 
