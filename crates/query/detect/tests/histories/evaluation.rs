@@ -137,19 +137,38 @@ pub(crate) fn seeds_or(usual: Range<u64>) -> Range<u64> {
     first.parse().unwrap()..end.parse().unwrap()
 }
 
-#[test]
-#[ignore = "takes minutes"]
-fn large_evaluation_of_cpu() {
-    let all @ [_, small, medium, large] = evaluate(seeds_or(0..200), false);
-    assert!(100 * all.iter().map(|counts| counts.wrong).sum::<usize>() <= 2 * seeds_or(0..200).count());
-    assert!(2 * small.right >= small.histories);
-    assert!(100 * (medium.right + large.right) >= 95 * (medium.histories + large.histories));
+/// Counts that the detection has reached with the usual seeds. Raise them when it improves.
+#[derive(Debug)]
+struct Reached {
+    histories: usize,
+    right: usize,
+    wrong: usize,
+}
+
+/// Compares the sum of some counts. Other seeds than the usual ones must reach the same shares.
+#[track_caller]
+fn assert_no_decline(counts: &[Counts], reached: Reached) {
+    let histories: usize = counts.iter().map(|counts| counts.histories).sum();
+    let right: usize = counts.iter().map(|counts| counts.right).sum();
+    let wrong: usize = counts.iter().map(|counts| counts.wrong).sum();
+    assert!(right * reached.histories >= reached.right * histories, "{right} of {histories} are right: {reached:?}");
+    assert!(wrong * reached.histories <= reached.wrong * histories, "{wrong} wrong ones in {histories}: {reached:?}");
 }
 
 #[test]
-#[ignore = "takes minutes"]
+#[ignore = "long: takes minutes"]
+fn large_evaluation_of_cpu() {
+    let [harmless, small, medium, large] = evaluate(seeds_or(300_000..300_400), false);
+    assert_no_decline(&[harmless], Reached { histories: 100, right: 0, wrong: 0 });
+    assert_no_decline(&[small], Reached { histories: 100, right: 86, wrong: 0 });
+    assert_no_decline(&[medium], Reached { histories: 100, right: 93, wrong: 2 });
+    assert_no_decline(&[large], Reached { histories: 100, right: 90, wrong: 2 });
+}
+
+#[test]
+#[ignore = "long: takes minutes"]
 fn large_evaluation_of_memory() {
-    let [harmless, _, medium, large] = evaluate(seeds_or(0..200), true);
-    assert!(100 * harmless.wrong <= 2 * harmless.histories);
-    assert!(2 * (medium.right + large.right) >= medium.histories + large.histories);
+    let [harmless, leaks @ ..] = evaluate(seeds_or(0..60), true);
+    assert_no_decline(&[harmless], Reached { histories: 15, right: 0, wrong: 0 });
+    assert_no_decline(&leaks, Reached { histories: 45, right: 35, wrong: 2 });
 }

@@ -1,6 +1,6 @@
 //! Draws histories from recordings of real programs before and after real changes. `tests/recordings/README.md` describes them.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::io::Read;
 use std::ops::Range;
@@ -225,24 +225,49 @@ fn is_right(folder: &Path, case: &Value, seed: u64) -> bool {
     scenarios.unwrap_or(vec!["rolling", "canary"]).into_iter().map(judge).fold(true, |all, one| all & one)
 }
 
-/// `DETECT_RECORDINGS` names another folder, `DETECT_LIST` another list of its cases, and `DETECT_CORES` the load of a pod.
-#[test]
-#[ignore = "long: replays all recordings"]
-fn real_regressions_are_found_and_harmless_upgrades_are_not() {
+/// The results of the cases of one kind, each with several seeds.
+#[derive(Debug, Default)]
+struct Score {
+    right: usize,
+    of: usize,
+}
+
+/// Asserts that a list of cases has at least the shares of right results that the detection has reached.
+///
+/// `DETECT_RECORDINGS` names another folder, `DETECT_SEEDS` other seeds, and `DETECT_CORES` the load of a pod.
+fn assert_no_decline(list: &str, regressions: Score, harmless: Score) {
     let own = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../tests/recordings");
     let folder = std::env::var_os("DETECT_RECORDINGS").map_or(own, PathBuf::from);
     let all: Value = serde_json::from_slice(&std::fs::read(folder.join("cases.json")).unwrap()).unwrap();
-    let cases = all[std::env::var("DETECT_LIST").as_deref().unwrap_or("cases")].as_array().unwrap();
-    // For each kind, the numbers of results and of wrong ones.
-    let mut counts: HashMap<&str, [usize; 2]> = HashMap::new();
-    for (seed, case) in seeds_or(1..6).flat_map(|seed| cases.iter().map(move |case| (seed, case))) {
-        let [results, wrong] = counts.entry(case["kind"].as_str().unwrap()).or_default();
-        *results += 1;
-        *wrong += usize::from(!is_right(&folder, case, seed));
+    let mut scores: BTreeMap<&str, Score> = BTreeMap::new();
+    for seed in seeds_or(1..6) {
+        for case in all[list].as_array().unwrap() {
+            let score = scores.entry(case["kind"].as_str().unwrap()).or_default();
+            score.right += usize::from(is_right(&folder, case, seed));
+            score.of += 1;
+        }
     }
-    println!("{counts:?}");
-    assert!(
-        10 * counts["regression"][1] <= counts["regression"][0] && 8 * counts["harmless"][1] <= counts["harmless"][0],
-        "{counts:?}"
-    );
+    println!("{list}: {scores:?}");
+    for (kind, reached) in [("regression", regressions), ("harmless", harmless)] {
+        let score = &scores[kind];
+        assert!(score.right * reached.of >= reached.right * score.of, "{kind}: {score:?} is worse than {reached:?}");
+    }
+}
+
+#[test]
+#[ignore = "long: replays recordings"]
+fn real_regressions_are_found_and_harmless_upgrades_are_not() {
+    assert_no_decline("cases", Score { right: 20, of: 20 }, Score { right: 20, of: 20 });
+}
+
+#[test]
+#[ignore = "long: replays recordings"]
+fn real_regressions_with_few_samples_are_mostly_found() {
+    assert_no_decline("later", Score { right: 15, of: 20 }, Score { right: 20, of: 20 });
+}
+
+#[test]
+#[ignore = "long: replays recordings"]
+fn real_regressions_that_were_not_used_for_tuning_are_found() {
+    assert_no_decline("blind", Score { right: 20, of: 20 }, Score { right: 20, of: 20 });
 }
