@@ -73,8 +73,7 @@ s3_image() { pack versitygw docker.io/versity/versitygw:v1.8.0; }
 # The clients below send the token in $token and the tenant in $tenant, if these are set, and use the scheme in $scheme.
 scheme=http
 client() { curl --fail --silent ${token:+--oauth2-bearer "$token"} ${tenant:+--header "X-Scope-OrgID: $tenant"} "$@"; }
-# The status of a request without a credential.
-status() { curl --silent --output /dev/null --write-out '%{http_code}' "$1"; }
+status() { client --output /dev/null --write-out '%{http_code}' "$1" || true; }
 ready() { curl --fail --silent "$scheme://$1/ready"; }
 push() { # ADDRESS SERVICE
     local now; now=$(date +%s)
