@@ -5,6 +5,8 @@ mod churn;
 mod faults;
 mod healing;
 mod identity;
+mod old_members;
+mod open_upgrade;
 mod partial;
 mod programs;
 mod reads;

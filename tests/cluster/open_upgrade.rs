@@ -83,7 +83,6 @@ fn a_distributor_without_credentials_does_not_start_into_the_previous_release() 
     in_own_network(|| {
         let dir = tempfile::tempdir().unwrap();
         let mut flags = shared_directory(&dir.path().join("bucket"));
-        flags.push(secret_flag(&dir.path().join("secret"), "the secret of the cluster"));
         flags.push(format!("-server.http-listen-address={OUTSIDE}"));
         let ingesters = [Member::start_as(previous_release(), "ingester", "ingester", &flags, &[])];
         let mut distributor = Member::start_as(previous_release(), "distributor", "distributor", &flags, &ingesters);

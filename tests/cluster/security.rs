@@ -132,6 +132,20 @@ fn a_cluster_without_a_secret_stays_on_its_machine() {
     });
 }
 
+#[test]
+#[ignore = "needs ip and network namespaces"]
+fn a_distributor_of_a_cluster_with_a_secret_needs_credentials_or_a_choice() {
+    in_own_network(|| {
+        let dir = tempfile::tempdir().unwrap();
+        let flags = [secret_flag(&dir.path().join("secret"), OLD)];
+        let ingesters = [Member::start("ingester", "ingester", &flags, &[])];
+        let mut distributor = Member::start("distributor", "distributor", &flags, &ingesters);
+        distributor.server.stop();
+        let log = distributor.fail_to_start(&[format!("-server.http-listen-address={OUTSIDE}")], &ingesters);
+        assert!(log.contains("-auth.file") && log.contains("-auth.open=true"), "{log}");
+    });
+}
+
 /// Runs `change` while a client pushes and queries. No push may be refused, and no response may be partial.
 pub(super) fn under_load(load: &Load, client: &Client, change: impl FnOnce()) {
     let running = load.run_with(std::slice::from_ref(client), PAUSE);

@@ -46,7 +46,6 @@ const TENANT: &str = "X-Scope-OrgID";
 const ACCEPTED: &str = "*/*;allow-utf8-labelnames=true;reads-partial-headers=true";
 const TRUNCATED: &str = "the stacks exceed querier.max_query_bytes, so the total is exact, but functions may be too \
      low or lack their files: select fewer profiles, or raise that limit";
-/// Header that is `true` on partial responses.
 /// Header with the names of what a partial response lacks.
 const MISSING: &str = "X-Flamestore-Missing";
 const PROTOBUF: &str = "application/proto";

@@ -8,6 +8,7 @@ use flamestore_memory::{RequestBudget, Reservation};
 use flamestore_model::{Fault, FaultId, Kind, ProfileId, TenantId};
 use flamestore_report::targets::TargetsReport;
 use flamestore_ring::Role;
+use flamestore_rpc::SessionId;
 use flamestore_tasks::Priority;
 
 use crate::failover::SignsOfLife;
@@ -61,6 +62,15 @@ pub trait Peer: Send + Sync {
 
     /// Charges the rate limits of a distributor with the bytes that the caller has admitted.
     async fn charge(&self, admitted: &[(TenantId, u64)]) -> Result<(), Fault>;
+
+    /// Makes a member that uses the bucket check or end a session of the UI. Returns whether the session has ended.
+    async fn session(&self, session: SessionId, action: SessionAction) -> Result<bool, Fault>;
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum SessionAction {
+    Check,
+    End,
 }
 
 /// The encoded response of a querier, with the reservation of its memory.

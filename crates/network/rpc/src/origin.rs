@@ -57,11 +57,13 @@ impl OwnOrigins {
         }
     }
 
-    /// Another site can only point a name of its own domain at this server. Such a name has a dot.
+    /// Another site can only point a name of its own domain at this server. Such a name has a dot, and a public
+    /// suffix. Containers reach their machine as `host.docker.internal`.
     fn is_own_host(&self, host: &str) -> bool {
         let Some(url) = url_of("http", host) else { return false };
         let Some(Host::Domain(name)) = url.host() else { return true };
-        !name.contains('.') || name.ends_with(".localhost") || self.listed().any(|own| own.host() == url.host())
+        let is_private = !name.contains('.') || name.ends_with(".localhost") || name.ends_with(".internal");
+        is_private || self.listed().any(|own| own.host() == url.host())
     }
 
     fn listed(&self) -> impl Iterator<Item = Url> {
@@ -103,7 +105,14 @@ mod tests {
         let own = OwnOrigins { origins: vec!["http://Profiles.example/".into()], checks_host: true };
         assert!(passes_with(&own, &[("host", "behind:4040"), ("origin", "http://profiles.example")]));
         assert!(!passes_with(&own, &[("host", "behind:4040"), ("origin", "http://other.example")]));
-        for host in ["localhost:4040", "a.localhost", "127.0.0.1:4040", "[::1]:4040", "profiles.example:80"] {
+        for host in [
+            "localhost:4040",
+            "a.localhost",
+            "host.docker.internal:4040",
+            "127.0.0.1:4040",
+            "[::1]:4040",
+            "profiles.example:80",
+        ] {
             assert!(passes_with(&own, &[("host", host)]), "{host}");
         }
         for host in ["other.example:4040", "localhost.other.example", "127.0.0.1.other.example", "other."] {

@@ -17,7 +17,7 @@ use crate::context::Context;
 use crate::version;
 
 const ROUTE_REMEDIES: &str = "set -auth.file=FILE to require credentials, or -auth.open=true to let every machine push, \
-                              read and delete profiles as before. If only this machine uses the server, set \
+                              read and delete profiles. If only this machine uses the server, set \
                               -server.http-listen-address=127.0.0.1, and give no other port an address beyond loopback";
 const CLUSTER_REMEDIES: &str = "give all members the same -cluster.secret-file, or set -auth.open=true to let every \
                                 process that reaches them join, and so read and delete all profiles";
@@ -69,21 +69,24 @@ pub(crate) fn is_loopback(address: &str) -> bool {
     }
 }
 
-/// Fails if the process would refuse machines that an earlier release has served. `ports` are the addresses that take
+/// Fails if the process would refuse machines that have probably been served so far. `ports` are the addresses that take
 /// pushes.
 pub(crate) async fn check_upgrade(context: &Context, ports: &[SocketAddr]) -> Result<(), Fault> {
     let config = &context.config;
     let remedies = unserved_machines(config, ports);
-    let is_upgrade = match context.opened_bucket.get() {
-        Some(bucket) => is_of_earlier_release(config, bucket).await?,
-        None => remedies.is_some() && joins_earlier_release(context).await,
+    let evidence = match context.opened_bucket.get() {
+        Some(bucket) if is_of_earlier_release(config, bucket).await? => {
+            "its data may be from a release before 0.8, which served every machine"
+        }
+        // A distributor has no data, so only its cluster can tell.
+        None if !config.is_standalone() && !confines_cluster(config) => "its cluster can span machines",
+        None if remedies.is_some() && joins_earlier_release(context).await => {
+            "its cluster runs 0.7, which serves every machine"
+        }
+        _ => return Ok(()),
     };
-    match remedies {
-        Some(remedies) if is_upgrade => Err(Fault::invalid(format!(
-            "the profiles were stored by a release that served every machine, but this process would serve only its own: {remedies}"
-        ))),
-        _ => Ok(()),
-    }
+    let Some(remedies) = remedies else { return Ok(()) };
+    Err(Fault::invalid(format!("this process would serve only its own machine, but {evidence}: {remedies}")))
 }
 
 /// Returns the remedies, if the settings invite other machines that the process will refuse.
@@ -97,7 +100,6 @@ fn unserved_machines(config: &Config, ports: &[SocketAddr]) -> Option<String> {
         .then(|| format!("{CLUSTER_REMEDIES}. If all members are on this machine, set -memberlist.bind-addr=127.0.0.1"))
 }
 
-/// A distributor has no data, so only the other members show that it is being upgraded.
 async fn joins_earlier_release(context: &Context) -> bool {
     context.await_members().await;
     context.cluster.members().iter().any(|member| member.version.starts_with("0.7."))

@@ -47,8 +47,15 @@ impl Trust {
         if config.auth.file.is_some() && self.http.is_some() && self.grpc.is_none() {
             tracing::warn!("the gRPC port serves the whole API without TLS: set server.grpc_tls_config too");
         }
-        if !config.is_standalone() && self.secret.as_ref().is_some_and(|secret| !secret.is_required()) {
-            tracing::warn!("internal calls and gossip are still open: set cluster.secret_mode to require");
+        match &self.secret {
+            _ if config.is_standalone() => {}
+            Some(secret) if !secret.is_required() => {
+                tracing::warn!("internal calls and gossip are still open: set cluster.secret_mode to require");
+            }
+            None if config.auth.open && config.auth.file.is_some() => tracing::error!(
+                "auth.open lets every process join the cluster and read all profiles without a credential: set cluster.secret_file"
+            ),
+            _ => {}
         }
     }
 

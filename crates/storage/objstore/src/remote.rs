@@ -79,6 +79,7 @@ pub(crate) fn client(plain: bool) -> ClientOptions {
 }
 
 /// Selects the cryptography provider of the TLS library. This is required once per process.
+#[expect(deprecated, reason = "ring has no post-quantum key exchange, but is much smaller to compile than AWS-LC")]
 fn choose_tls() {
     static CHOSEN: Once = Once::new();
     // An error means that a provider was selected before. Any provider works.

@@ -1,7 +1,7 @@
 /** Login, logout and the end of a session. Each change of the identity loads the page again, which empties its memory. */
 
 import { effect } from '@preact/signals';
-import { Client } from '../api/client';
+import { ApiError, Client } from '../api/client';
 import { fields } from '../api/decode';
 import { Sessions, UNRESTRICTED } from '../api/session';
 import { dropAnalysis } from './analysis';
@@ -93,7 +93,13 @@ export async function logIn(name: string, secret: string) {
 }
 
 export async function logOut() {
-  await sessions.logOut();
+  try {
+    await sessions.logOut();
+  } catch (e) {
+    // With this status, the server has deleted the cookie, but could not end its copies.
+    if (!(e instanceof ApiError && e.status === 503)) throw e;
+    window.alert(e.message);
+  }
   leaving = true;
   forgetUser();
   dropAnalysis();

@@ -111,10 +111,10 @@ impl SessionHandler for SharedLogouts {
         if action == SessionAction::Check {
             return Ok(bucket.head(&key).await?.is_some());
         }
+        bucket.put(&key, Bytes::new()).await?;
         if let Err(fault) = delete_old(bucket, self.clock.now_millis()).await {
             tracing::warn!(%fault, "cannot delete the records of old logouts; the next logout will");
         }
-        bucket.put(&key, Bytes::new()).await?;
         Ok(true)
     }
 }
