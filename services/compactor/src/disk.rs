@@ -85,14 +85,26 @@ impl DiskLimit<'_> {
     pub(crate) fn is_urgent(self, space: Space) -> bool {
         space.free < self.required(space) / 2
     }
-}
 
-/// Returns whether profiles that use `own` have filled the disk themselves: they have at least two thirds of the used space.
-///
-/// A disk with an operating system beside a large history passes. One on which a temporary file has taken the free half does not.
-pub(crate) fn is_filled_by_profiles(space: Space, own: u64) -> bool {
-    let of_others = space.total.saturating_sub(space.free).saturating_sub(own);
-    own / 2 >= of_others
+    /// Returns whether the disk is no longer close to the limit at which blocks are deleted.
+    pub(crate) fn has_ample_room(self, space: Space) -> bool {
+        space.free / 2 >= self.required(space)
+    }
+
+    /// Returns how much of the profiles may be deleted. They use `own` now, and have used at most `most_own` since the disk
+    /// has had ample room.
+    ///
+    /// - Profiles with less than two thirds of the used space have not filled the disk. An operating system beside a large
+    ///   history passes this test, and a temporary file that has taken the free half does not.
+    /// - Deletions make up for the growth of the profiles, and for the required space once. So a growing file of another program
+    ///   cannot push the history out bit by bit.
+    pub(crate) fn deletable(self, space: Space, own: u64, most_own: u64) -> u64 {
+        let of_others = space.total.saturating_sub(space.free).saturating_sub(own);
+        if own / 2 < of_others {
+            return 0;
+        }
+        self.required(space).saturating_sub(most_own.saturating_sub(own))
+    }
 }
 
 /// Compares the deleted bytes or files with those that became free. Space that other processes use in the meantime is counted
@@ -201,15 +213,16 @@ mod tests {
 
     #[test]
     fn profiles_fill_a_disk_only_with_two_thirds_of_its_used_space() {
-        let nearly_full = Space { total: 100, free: 4 };
-        assert_eq!(
-            [10, 55, 63, 64, 96].map(|own| is_filled_by_profiles(nearly_full, own)),
-            [false, false, false, true, true]
-        );
-        assert!(
-            is_filled_by_profiles(Space { total: 100, free: 49 }, 45),
-            "half of the disk may be required to be free"
-        );
+        let rules = rules();
+        let deletable = |own| limit(&rules, Resource::Bytes).deletable(Space { total: 100, free: 4 }, own, own);
+        assert_eq!([10, 55, 63, 64, 96].map(deletable), [0, 0, 0, 5, 5]);
+    }
+
+    #[test]
+    fn a_growing_file_takes_no_more_than_the_required_space_from_the_profiles() {
+        let rules = rules();
+        let deletable = |own| limit(&rules, Resource::Bytes).deletable(Space { total: 100, free: 1 }, own, 90);
+        assert_eq!([90, 87, 85, 70].map(deletable), [5, 2, 0, 0]);
     }
 
     fn freed_space(frees: &[u64]) -> FreedSpace {

@@ -9,7 +9,7 @@ use flamestore_index::{Index, Snapshot, View};
 use flamestore_model::Fault;
 use flamestore_tasks::blocking;
 
-use crate::disk::{DiskLimit, FailedAttempt, FreedSpace, is_filled_by_profiles};
+use crate::disk::{DiskLimit, FailedAttempt, FreedSpace};
 use crate::run::{Compactor, FoundTenant};
 use crate::sweep::block_folder;
 
@@ -30,7 +30,7 @@ pub(crate) enum RetentionStopped {
     NothingFreed,
     /// Only the newest blocks are left.
     MinimumKept,
-    /// Profiles have too small a share of the disk to be the cause.
+    /// Other files have taken the space, and not the profiles.
     OtherFiles,
 }
 
@@ -53,6 +53,8 @@ impl RetentionStopped {
 pub(crate) struct DiskState {
     failed_attempt: Option<FailedAttempt>,
     reported: Option<RetentionStopped>,
+    /// The most that profiles have used while the disk was nearly full.
+    most_own: u64,
 }
 
 /// The blocks of a tenant, and those that were deleted to free disk space.
@@ -65,7 +67,8 @@ struct Tenant {
 
 impl Compactor {
     /// Frees space on a full disk. It deletes blocks that are already marked first, then the oldest blocks of all
-    /// tenants, unless other files have filled the disk. Blocks are deleted before the index is written, because a full disk cannot store a new snapshot.
+    /// tenants, unless other files have filled the disk. Blocks are deleted before the index is written, because a full
+    /// disk cannot store a new snapshot.
     ///
     /// It stops if the disk has enough free space, if deleted bytes do not become free, or if only the newest blocks
     /// are left. The total size of those is a quarter of the required free space. An error of a tenant or a block does
@@ -87,6 +90,9 @@ impl Compactor {
         let space = self.space(limit)?;
         if !limit.is_short(space) {
             state.failed_attempt = None;
+            if limit.has_ample_room(space) {
+                state.most_own = 0;
+            }
             report_stopped(state, None, space, limit);
             return Ok(());
         }
@@ -120,11 +126,8 @@ impl Compactor {
         if !has_swept {
             freed_space.restart();
         }
-        let (stopped, deleted) = if self.is_short_for_other_files(limit, &tenants).await? {
-            (Some(RetentionStopped::OtherFiles), Ok(()))
-        } else {
-            self.delete_oldest(limit, &mut tenants, &mut freed_space).await
-        };
+        let deletable = self.deletable(limit, state, &tenants).await?;
+        let (stopped, deleted) = self.delete_oldest(limit, deletable, &mut tenants, &mut freed_space).await;
         last = last.and(deleted);
         for tenant in tenants.iter().filter(|t| !t.expired.is_empty()) {
             last = last.and(self.mark_deleted(tenant).await);
@@ -169,18 +172,22 @@ impl Compactor {
         self.parts.disk.space(&limit.rules.dir, limit.resource)
     }
 
-    /// Only the folders of the tenants and the log count as profiles, because other programs may write beside them.
-    async fn is_short_for_other_files(&self, limit: DiskLimit<'_>, tenants: &[Tenant]) -> Result<bool, Fault> {
+    /// Returns how much of the profiles may be deleted.
+    async fn deletable(&self, limit: DiskLimit<'_>, state: &mut DiskState, tenants: &[Tenant]) -> Result<u64, Fault> {
         let DiskLimit { rules, resource } = limit;
         if !limit.is_short(self.space(limit)?) {
-            return Ok(false);
+            return Ok(0);
         }
-        let of_tenants = tenants.iter().map(|tenant| rules.dir.join(tenant.index.tenant().as_str()));
-        let folders = of_tenants.chain([rules.log_dir.clone()]).collect();
+        // Other programs may write beside these folders.
+        let mut names = self.bucket.list_dirs("").await?;
+        names.retain(|name| name.ends_with("@flamestore"));
+        names.extend(tenants.iter().map(|tenant| tenant.index.tenant().to_string()));
+        let folders = names.iter().map(|name| rules.dir.join(name)).chain([rules.log_dir.clone()]).collect();
         let disk = self.parts.disk.clone();
         let dir = rules.dir.clone();
         let own = blocking(move || disk.used_by(&dir, folders, resource)).await?;
-        Ok(!is_filled_by_profiles(self.space(limit)?, own))
+        state.most_own = state.most_own.max(own);
+        Ok(limit.deletable(self.space(limit)?, own, state.most_own))
     }
 
     /// Deletes blocks one by one until the disk has enough free space. Returns the reason if it stopped earlier, and
@@ -188,6 +195,7 @@ impl Compactor {
     async fn delete_oldest(
         &self,
         limit: DiskLimit<'_>,
+        mut deletable: u64,
         tenants: &mut [Tenant],
         freed_space: &mut FreedSpace,
     ) -> (Option<RetentionStopped>, Result<(), Fault>) {
@@ -221,6 +229,9 @@ impl Compactor {
                     Err(fault) => return (None, Err(fault)),
                 }
             }
+            if deletable == 0 {
+                return (Some(RetentionStopped::OtherFiles), last);
+            }
             let Some(block) = removable.next() else { return (Some(RetentionStopped::MinimumKept), last) };
             let has_block = |t: &&mut Tenant| t.view.live.binary_search_by_key(&block.ulid, |b| b.ulid).is_ok();
             let Some(tenant) = tenants.iter_mut().find(has_block) else { continue };
@@ -236,8 +247,13 @@ impl Compactor {
                 );
             }
             deleted += 1;
+            let meta = tenant.view.live.iter().find(|meta| meta.ulid == block.ulid);
+            let used = meta.map_or(0, |meta| limit.used_by(meta));
             tenant.expired.push(block);
-            last = last.and(self.delete_at_once(limit, tenant, block, freed_space).await);
+            match self.delete_at_once(limit, tenant, block, used, freed_space).await {
+                Ok(()) => deletable = deletable.saturating_sub(used),
+                Err(fault) => last = last.and(Err(fault)),
+            }
             match self.space(limit) {
                 Ok(now) => space = now,
                 Err(fault) => return (None, Err(fault)),
@@ -257,6 +273,7 @@ impl Compactor {
         limit: DiskLimit<'_>,
         tenant: &mut Tenant,
         block: ExpiredBlock,
+        used: u64,
         freed_space: &mut FreedSpace,
     ) -> Result<(), Fault> {
         self.remove_block(tenant, block.ulid).await?;
@@ -269,8 +286,7 @@ impl Compactor {
         };
         self.delete_block_measured(tenant.index.tenant(), block.ulid, measure).await?;
         tenant.deleted.push(block.ulid);
-        let meta = tenant.view.live.iter().find(|meta| meta.ulid == block.ulid);
-        freed_space.deleted(meta.map_or(0, |meta| limit.used_by(meta)));
+        freed_space.deleted(used);
         Ok(())
     }
 
@@ -364,8 +380,8 @@ fn report_stopped(state: &mut DiskState, stopped: Option<RetentionStopped>, spac
         ),
         Some(RetentionStopped::OtherFiles) => tracing::error!(
             target: "compactor", %dir, free, required, unit,
-            "compactor: retention: the disk is nearly full, but other files have more than a third of its used space, so no \
-             profiles are deleted: free space, or pushes will be refused"
+            "compactor: retention: the disk is nearly full, but other files have filled it, so no more profiles are \
+             deleted: free space or shorten the retention, or pushes will be refused"
         ),
         None => tracing::info!(
             target: "compactor", %dir, free, required, unit, "compactor: retention: the disk has enough free space again"

@@ -64,12 +64,21 @@ impl Compactor {
         snapshot.holes.iter().filter(|hole| !known.contains(hole)).cloned().collect()
     }
 
-    /// A deletion for space is a loss only while the retention would have kept its profiles. After that, holes tell what the
-    /// summaries lack.
+    /// A deletion for space is a loss until the retention has passed it for good. After that, holes tell what the summaries lack.
+    ///
+    /// A retention that is too short by mistake can be corrected while its blocks are only marked. So the loss ends when a
+    /// later block is gone too, or when none is left.
     pub(crate) fn end_expired_losses_for_space(&self, tenant: &TenantId, snapshot: &mut Snapshot) {
         let limits = self.admin.parts.overrides.of(tenant);
         let kept_from_nanos = limits.kept_from_nanos(self.admin.deletion_clock.now_nanos());
-        snapshot.losses.retain(|loss| !loss.part.is_for_space() || loss.range.to_nanos >= kept_from_nanos);
+        let marked = snapshot.dead.iter().filter(|dead| dead.why == Why::Retention);
+        let gone_until_nanos = match marked.map(|dead| dead.evicted_before_nanos).min() {
+            Some(before_the_marks) => before_the_marks,
+            None if snapshot.blocks.is_empty() => Some(i64::MAX),
+            None => snapshot.evicted_until_nanos,
+        };
+        let is_over = |to_nanos| to_nanos < kept_from_nanos && Some(to_nanos) < gone_until_nanos;
+        snapshot.losses.retain(|loss| !loss.part.is_for_space() || !is_over(loss.range.to_nanos));
     }
 
     pub(crate) fn report_marked(&self, tenant: &TenantId, marked: &[ExpiredBlock]) {

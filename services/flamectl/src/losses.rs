@@ -60,7 +60,16 @@ pub(crate) fn run(client: &Client, args: &Losses) -> Result<Exit, Failure> {
         note!("flamectl: these losses are accepted: answers now lack their profiles without a warning");
         return Ok(Exit::Done);
     }
-    note!("flamectl: a loss ends when its disk, block or summary is restored; if that is not possible, use --accept");
+    if losses.iter().any(|loss| loss.kind == "space") {
+        note!(
+            "flamectl: profiles are deleted for space before their retention ends: add space, or shorten the retention"
+        );
+    }
+    if losses.iter().any(|loss| loss.kind != "space") {
+        note!(
+            "flamectl: a loss ends when its disk, block or summary is restored; if that is not possible, use --accept"
+        );
+    }
     Ok(Exit::Partial)
 }
 

@@ -15,8 +15,9 @@ pub(crate) fn check(rules: &DiskRules, log_bytes: impl FnOnce() -> u64) -> Resul
         return Ok(());
     }
     let message = format!(
-        "the disk of {} is nearly full: pushes need {} MiB of free space, and it has {} MiB. Delete other files or enlarge \
-         the disk; old profiles are deleted for space only if they fill it themselves",
+        "the disk of {} is nearly full: pushes need {} MiB of free space, and it has {} MiB. Delete other files, enlarge \
+         the disk, shorten the retention or set compactor.max_tenant_bytes; old profiles are deleted for space only if they fill \
+         the disk themselves",
         rules.dir.display(),
         needed_bytes.div_ceil(MIB),
         space.free / MIB

@@ -73,6 +73,11 @@ fn a_deletion_for_space_is_a_loss_until_the_retention_has_passed() {
             }
             world.clock.advance(Duration::from_nanos(RETENTION_NANOS as u64));
             world.compactor().clean_all().await.unwrap();
+            assert_eq!(losses(&world, 0).await.len(), 1, "a corrected retention could still restore the later blocks");
+            world.clock.advance(Duration::from_secs(3600));
+            for _ in 0..2 {
+                world.compactor().clean_all().await.unwrap();
+            }
             assert_eq!([losses(&world, 0).await, losses(&world, 1).await], [[], []]);
         });
     }
