@@ -103,7 +103,9 @@ fn the_oldest_blocks_are_deleted_if_the_disk_is_full() {
     assert_eq!(client.get("/ready").expect("ready").trim(), "ready");
     let newest = format!("push{}", PUSHES - 1);
     assert!(holds(&server, start, &newest), "the newest push must be stored");
-    assert!(!holds(&server, start, "push0"), "the oldest push must be deleted");
+    // The oldest push is deleted. An empty answer has no place for the mark of that loss.
+    let (status, text) = query_function(&server, start, "push0");
+    assert!(status == 503 && text.contains("a lost block"), "{status} {text}");
     // The server can start with the remaining data.
     server.kill();
     server.start_again();
@@ -428,18 +430,21 @@ fn the_blocks_of_an_unfinished_flush_are_not_deleted_for_space() {
     }
 }
 
-/// Whether the server has a stack with this function. Queries only this function, because the whole flame graph is
-/// large.
-fn holds(server: &Server, start: i64, function: &str) -> bool {
+/// Queries only the stacks with one function, because the whole flame graph is large.
+fn query_function(server: &Server, start: i64, function: &str) -> (u16, String) {
     let end = SystemClock::default().now_millis() / 1000 + 1;
-    let answer = server.client().call(
-        "querier.v1.QuerierService/SelectMergeStacktraces",
-        &json!({
-            "profileTypeID": "process_cpu:cpu:nanoseconds:cpu:nanoseconds",
-            "labelSelector": r#"{service_name="full"}"#,
-            "start": (start - 1) * 1000, "end": end * 1000,
-            "stackTraceSelector": { "frameFilter": { "include": [function] } },
-        }),
-    );
-    Flame::read(&answer["flamegraph"]).total > 0
+    let request = json!({
+        "profileTypeID": "process_cpu:cpu:nanoseconds:cpu:nanoseconds",
+        "labelSelector": r#"{service_name="full"}"#,
+        "start": (start - 1) * 1000, "end": end * 1000,
+        "stackTraceSelector": { "frameFilter": { "include": [function] } },
+    });
+    let path = "/querier.v1.QuerierService/SelectMergeStacktraces";
+    server.client().post(path, "application/json", &[], request.to_string().as_bytes()).expect("an answer")
+}
+
+fn holds(server: &Server, start: i64, function: &str) -> bool {
+    let (status, text) = query_function(server, start, function);
+    assert_eq!(status, 200, "{text}");
+    Flame::read(&serde_json::from_str::<Value>(&text).expect("JSON")["flamegraph"]).total > 0
 }
