@@ -65,7 +65,7 @@ fn stripped_go_gets_its_names() {
 }
 
 #[test]
-#[ignore = "compiles Go's standard library again"]
+#[ignore = "long: compiles Go's standard library again; needs LLVM and Go"]
 fn position_independent_go_gets_its_names() {
     check_go([("pie", "internal"), ("pie", "external")]);
 }
