@@ -84,11 +84,12 @@ fn each_page_of_a_listing_is_a_request_with_its_own_timeout() {
 }
 
 #[test]
-fn a_create_is_repeated_twice_after_a_conflict_without_an_object() {
-    let server = Emulator::start(StoreFaults { conflicts: 5, ..StoreFaults::default() });
+fn a_create_is_repeated_after_a_conflict_without_an_object_but_not_for_ever() {
+    let server = Emulator::start(StoreFaults { conflicts: u32::MAX, ..StoreFaults::default() });
     let bucket = s3::open(&server.s3(), "", NOTHING).expect("a bucket");
     let refused = wait(bucket.put_create("k", "v".into())).expect_err("the object was not written");
     assert_eq!(refused.kind, Kind::Unavailable, "{refused}");
+    server.set(StoreFaults { conflicts: 2, ..StoreFaults::default() });
     assert_eq!(wait(bucket.put_create("k", "v".into())).expect("a put"), Put::Created);
     assert_eq!(wait(bucket.put_create("k", "w".into())).expect("a put"), Put::AlreadyExists);
 }
