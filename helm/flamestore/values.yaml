@@ -257,7 +257,8 @@ auth:
   # `auto` is true, unless you set `open` or your own auth.file. It rejects an upgrade of an open release. false is the same as `open`.
   enabled: auto
   # Lets everybody who reaches the pods push, read and delete profiles. No effect with `enabled: true`.
-  open: false
+  # `auto` is false, unless you set `enabled: false`.
+  open: auto
   # A Secret with the keys writer, grafana, monitor, admin and cluster. Default: the chart creates one. Argo CD needs this value.
   existingSecret: ""
   # With multi-tenancy, the tenants of writer and grafana. Default: all.

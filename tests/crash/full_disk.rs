@@ -105,7 +105,7 @@ fn the_oldest_blocks_are_deleted_if_the_disk_is_full() {
     assert!(holds(&server, start, &newest), "the newest push must be stored");
     // The oldest push is deleted. An empty answer has no place for the mark of that loss.
     let (status, text) = query_function(&server, start, "push0");
-    assert!(status == 503 && text.contains("a lost block"), "{status} {text}");
+    assert!(status == 503 && text.contains("deleted for space"), "{status} {text}");
     // The server can start with the remaining data.
     server.kill();
     server.start_again();

@@ -35,6 +35,9 @@ fn a_release_is_open_only_on_request() {
     ] {
         assert_eq!(access_flags(&values), expected, "{values}");
     }
+    let neither = json!({"auth": {"enabled": false, "open": false}});
+    let error = Rendered::with_args(&checkout("helm/flamestore"), &neither, &[]).unwrap_err();
+    assert!(error.contains("Choose one"), "{error}");
 }
 
 #[test]

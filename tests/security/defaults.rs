@@ -107,6 +107,19 @@ fn the_data_of_an_earlier_release_demands_a_choice() {
 }
 
 #[test]
+#[ignore = "needs ip and network namespaces"]
+fn a_bucket_of_an_earlier_release_demands_a_choice_also_without_its_disk() {
+    in_own_network(|| {
+        let mut server = Server::start(&ALL_INTERFACES);
+        assert_eq!(push(&server.client()).0, 200);
+        server.stop();
+        fs::remove_dir_all(server.local()).unwrap();
+        fs::remove_dir_all(server.bucket().join("recovery@flamestore")).unwrap();
+        assert!(server.fail_to_start().contains("-auth.open=true"));
+    });
+}
+
+#[test]
 fn a_page_under_a_foreign_name_is_refused() {
     let server = Server::start(&["-api.external-url=https://profiles.example"]);
     assert_eq!(push(&server.client()).0, 200);

@@ -6,8 +6,8 @@
 {{- if and $auth.enabled .Release.IsUpgrade }}
 {{- if not (lookup "v1" "Secret" .Release.Namespace (include "flamestore.authFileSecret" .)) }}{{ include "flamestore.demandChoice" . }}{{ end }}
 {{- end }}
-{{- else if not (or $auth.enabled (hasKey $auth "open")) }}
-{{- /* With --reuse-values, `false` may be the default of the installed chart. Such defaults lack the key `open`. */}}
+{{- else if not (or $auth.enabled (eq (toString $auth.open) "auto")) }}
+{{- /* With --reuse-values, `false` may be the default of the installed chart, which lacks the key `open`. Beside `open: false`, it is no choice either. */}}
 {{- if not (or (include "flamestore.asksForOpen" .) (include "flamestore.ownAuthFile" .)) }}{{ include "flamestore.demandChoice" . }}{{ end }}
 {{- end }}
 {{- end }}
@@ -25,7 +25,7 @@ If the release has credentials and Helm runs without the cluster, set only auth.
 {{/* "true" if auth.open is set, as a value of the chart or as a setting of the server. */}}
 {{- define "flamestore.asksForOpen" -}}
 {{- $setting := include "flamestore.serverSetting" (dict "root" . "settings" .Values.pyroscope "flag" "auth.open" "key" "auth.open") }}
-{{- if or .Values.auth.open (eq $setting "true") }}true{{ end }}
+{{- if or (eq (toString .Values.auth.open) "true") (eq $setting "true") }}true{{ end }}
 {{- end }}
 
 {{/* The credentials file that the settings of the server name, or nothing. */}}

@@ -166,7 +166,7 @@ fn read(client: &Client, run: impl FnOnce(&Client) -> Result<Exit, Failure>) -> 
     }
     let advice = if missing.lacks(&Missing::Block) {
         " (see `flamectl blocks list`)"
-    } else if [Missing::LostBlock, Missing::LostDisk, Missing::History].iter().any(|kind| missing.lacks(kind)) {
+    } else if missing.iter().any(|part| part.kind() == "lost" || *part == Missing::History) {
         " (`flamectl losses` lists what is gone)"
     } else {
         ""

@@ -65,6 +65,9 @@ enum Replacement<'a> {
 /// Looks up `NAME` or `NAME:-default`. An unset variable is empty.
 fn replacement<'a>(expression: &'a str, env: &dyn Fn(&str) -> Option<String>) -> Result<Replacement<'a>, String> {
     let (name, default) = expression.split_once(":-").unwrap_or((expression, ""));
+    if default.contains("${") {
+        return Err("the default of a variable cannot contain another variable".into());
+    }
     if name.is_empty() || !name.bytes().all(|c| c.is_ascii_alphanumeric() || c == b'_') {
         return Err("a variable is neither ${NAME} nor ${NAME:-default}".into());
     }
@@ -113,7 +116,13 @@ mod tests {
         ] {
             assert_eq!(expand(text).unwrap(), expected);
         }
-        for (bad, says) in [("a\n${PORT", "line 2"), ("${}", "neither"), ("${a b}", "neither"), ("${BYTES}", "UTF-8")] {
+        for (bad, says) in [
+            ("a\n${PORT", "line 2"),
+            ("${}", "neither"),
+            ("${a b}", "neither"),
+            ("${BYTES}", "UTF-8"),
+            ("${A:-${PORT}/x}", "another variable"),
+        ] {
             assert!(expand(bad).unwrap_err().contains(says), "{bad}");
         }
     }

@@ -15,6 +15,8 @@ pub enum Missing {
     LostBlock,
     /// An ingester was given up, and its disk may have had profiles of the time.
     LostDisk,
+    /// Blocks of the time were deleted before their retention, for a full disk or a size limit.
+    DeletedForSpace,
     /// The lookup of names for native code has failed.
     Names,
     /// Only summaries remain of a time, and they cannot answer the query.
@@ -30,11 +32,12 @@ pub enum Missing {
 }
 
 impl Missing {
-    const FIXED: [Missing; 9] = [
+    const FIXED: [Missing; 10] = [
         Missing::Bucket,
         Missing::Block,
         Missing::LostBlock,
         Missing::LostDisk,
+        Missing::DeletedForSpace,
         Missing::Names,
         Missing::ExpiredProfiles,
         Missing::History,
@@ -56,7 +59,7 @@ impl Missing {
         match self {
             Missing::Bucket => "bucket",
             Missing::Block => "block",
-            Missing::LostBlock | Missing::LostDisk => "lost",
+            Missing::LostBlock | Missing::LostDisk | Missing::DeletedForSpace => "lost",
             Missing::Names => "names",
             Missing::ExpiredProfiles => "expired-profiles",
             Missing::History => "history",
@@ -73,6 +76,7 @@ impl Missing {
             Missing::Block => "a block",
             Missing::LostBlock => "a lost block",
             Missing::LostDisk => "the last profiles of a lost ingester",
+            Missing::DeletedForSpace => "profiles that were deleted for space",
             Missing::Names => "names of native code",
             Missing::ExpiredProfiles => "expired profiles (only their summaries remain)",
             Missing::History => "expired profiles that no summary has",
@@ -88,14 +92,14 @@ impl Missing {
     }
 
     fn is_loss(&self) -> bool {
-        matches!(self, Missing::LostBlock | Missing::LostDisk)
+        matches!(self, Missing::LostBlock | Missing::LostDisk | Missing::DeletedForSpace)
     }
 
     /// Whether all profiles of a query may be in the missing part, and not only the last ones before a crash.
     pub fn may_be_everything(&self) -> bool {
         match self {
             Missing::Process(name) => !name.starts_with(NEWEST),
-            other => matches!(other, Missing::Bucket | Missing::Block | Missing::LostBlock),
+            other => matches!(other, Missing::Bucket | Missing::Block | Missing::LostBlock | Missing::DeletedForSpace),
         }
     }
 }

@@ -182,8 +182,8 @@ fn relative(text: &str, now_nanos: i64) -> Option<i64> {
     base.checked_add(offset(rest)?.try_into().ok()?)
 }
 
-/// `-1h`, `+5m`, `-1d12h`: a sign holds until the next one. `M` is refused beside hours or seconds, as in `1H30M`, where it
-/// means minutes.
+/// `-1h`, `+5m`, `-1d12h`: a sign holds until the next one. `M` is refused where it probably means minutes: beside hours
+/// or seconds, as in `1H30M`, and for more than a year, as in `30M`.
 fn offset(mut text: &str) -> Option<i128> {
     let mut sign = 1;
     let mut sum = 0i128;
@@ -204,6 +204,9 @@ fn offset(mut text: &str) -> Option<i128> {
         has_months |= unit == "M";
         has_part_of_day |= unit_nanos < DAY_NANOS;
         let step = Decimal::parse(number)?.times(unit_nanos);
+        if unit == "M" && step > YEAR_NANOS.into() {
+            return None;
+        }
         sum = sum.checked_add(sign * step)?;
         text = rest;
     }
@@ -447,7 +450,7 @@ mod tests {
 
     #[test]
     fn a_capital_m_beside_hours_or_seconds_is_no_month() {
-        for text in ["1H30M", "1h30M", "30M15S"] {
+        for text in ["1H30M", "1h5M", "5M15S", "30M", "15M"] {
             assert_eq!((parse(&format!("now-{text}"), NOW), parse_duration(text)), (None, None), "{text}");
         }
         assert_eq!(parse("now-1M2d", NOW), Some(NOW - 32 * DAY_NANOS));

@@ -123,8 +123,11 @@ async fn is_of_earlier_release(config: &Config, bucket: &Bucket) -> Result<bool,
 /// The record of an ingester stands for the profiles that it has not flushed yet.
 async fn has_profiles(bucket: &Bucket) -> Result<bool, Fault> {
     for tenant in bucket.list_dirs("").await?.iter().filter(|name| TenantId::parse(name).is_ok()) {
-        if bucket.list(&format!("{tenant}/index")).try_next().await?.is_some() {
-            return Ok(true);
+        // The index follows the first blocks later, and is all that is left of expired ones.
+        for folder in ["index", "blocks"] {
+            if bucket.list(&format!("{tenant}/{folder}")).try_next().await?.is_some() {
+                return Ok(true);
+            }
         }
     }
     Ok(!WriterRecord::names(bucket).await?.is_empty())

@@ -50,6 +50,7 @@ impl Loss {
         let ranges = ranges.into_iter().filter(|range| !range.is_empty());
         let overlapping = ranges.flat_map(|range| losses.iter().filter(move |loss| loss.range.overlaps(range)));
         let missing = |loss: &Loss| match loss.part {
+            LostPart::DISK | LostPart::SIZE => Missing::DeletedForSpace,
             LostPart::Block(_) => Missing::LostBlock,
             LostPart::Log(_) | LostPart::DamagedRecords(_) => Missing::LostDisk,
         };

@@ -6,6 +6,7 @@ use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
 use std::path::Path;
 
 const OWNER: u32 = 0o700;
+const GROUP_WRITE: u32 = 0o020;
 const OTHERS: u32 = 0o007;
 /// Marks a folder that all users share, such as `/tmp`.
 const STICKY: u32 = 0o1000;
@@ -17,8 +18,10 @@ pub fn create_private_dir(dir: &Path) -> io::Result<()> {
     DirBuilder::new().recursive(true).mode(OWNER).create(dir)?;
     let mode = fs::metadata(dir)?.permissions().mode();
     if mode & OTHERS != 0 && mode & STICKY == 0 && is_unused(dir) {
+        // A group that may write was chosen on purpose, as with the `fsGroup` of Kubernetes.
+        let closed = if mode & GROUP_WRITE == 0 { OWNER } else { mode & !OTHERS };
         // This fails if another user owns the volume, or if its file system has no modes. Its owner then decides.
-        let _ = fs::set_permissions(dir, Permissions::from_mode(OWNER));
+        let _ = fs::set_permissions(dir, Permissions::from_mode(closed));
     }
     Ok(())
 }
@@ -59,6 +62,13 @@ mod tests {
         create_private_dir(&volume.path().join("local")).unwrap();
         create_private_dir(volume.path()).unwrap();
         assert_eq!(mode_of(volume.path()), 0o700);
+    }
+
+    #[test]
+    fn an_unused_volume_keeps_a_group_that_may_write() {
+        let volume = existing(0o777);
+        create_private_dir(volume.path()).unwrap();
+        assert_eq!(mode_of(volume.path()), 0o770);
     }
 
     #[test]

@@ -68,7 +68,7 @@ fn a_deletion_for_space_is_a_loss_until_the_retention_has_passed() {
                 let later = TimeRange { from_nanos: range.to_nanos + 1, to_nanos: world.clock.now_nanos() };
                 for (asked, is_marked) in [(range, true), (later, false)] {
                     let answer = world.engine().points(&tenant_of(tenant), &all(asked)).await.unwrap();
-                    assert_eq!(answer.completeness.lacks(&Missing::LostBlock), is_marked);
+                    assert_eq!(answer.completeness.lacks(&Missing::DeletedForSpace), is_marked);
                 }
             }
             world.clock.advance(Duration::from_nanos(RETENTION_NANOS as u64));

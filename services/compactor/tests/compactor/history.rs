@@ -86,9 +86,9 @@ fn a_size_limit_does_not_wait_and_leaves_a_hole() {
         let holes = tenant.index().await.holes;
         assert!(holes.len() >= 2 && holes.iter().all(|hole| hole.cause == HoleCause::Unsummarised), "{holes:?}");
         // The hole names its services. The loss for space does not.
-        let both = [Missing::History, Missing::LostBlock].into_iter().collect();
+        let both = [Missing::History, Missing::DeletedForSpace].into_iter().collect();
         assert_eq!(tenant.found("{service_name=\"svc-0\"}").await.1, both);
-        assert_eq!(tenant.found("{service_name=\"svc-2\"}").await.1, Missing::LostBlock.into());
+        assert_eq!(tenant.found("{service_name=\"svc-2\"}").await.1, Missing::DeletedForSpace.into());
     });
 }
 

@@ -12,7 +12,6 @@ use flamestore_compaction::PlanConfig;
 use flamestore_compactor::{Compactor, CompactorConfig, CompactorMetrics, CompactorParts};
 use flamestore_contract::{Ingester, PushedProfile, Reader};
 use flamestore_engine::{Engine, EngineConfig};
-use flamestore_index::Index;
 use flamestore_limits::{Limits, Overrides};
 use flamestore_model::{
     Annotation, Completeness, Fault, LabelQuery, Labels, LabelsWanted, Missing, ProfileId, ProfileType, Select,
@@ -415,16 +414,7 @@ impl World {
         for p in points.value.iter().flat_map(|s| &s.points) {
             assert!(found.insert(p.profile_id, p.total).is_none(), "{when}: a profile is returned twice");
         }
-        (found, self.is_whole(t, &points.completeness).await)
-    }
-
-    /// Whether an answer lacks nothing but the profiles that were deleted for space.
-    async fn is_whole(&self, t: u8, missing: &Completeness) -> bool {
-        if *missing != Missing::LostBlock.into() {
-            return missing.is_complete();
-        }
-        let view = Index::new(self.bucket.clone(), tenant_of(t), self.clock.clone()).view(1).await.unwrap();
-        view.snapshot.losses.iter().all(|loss| loss.part.is_for_space())
+        (found, is_whole(&points.completeness))
     }
 
     /// Compares query results with the acknowledged profiles.
@@ -441,7 +431,7 @@ impl World {
             let query = all(range);
             let tenant = tenant_of(t);
             let points = self.engine().points(&tenant, &query).await.unwrap();
-            assert!(self.is_whole(t, &points.completeness).await, "{when}");
+            assert!(is_whole(&points.completeness), "{when}");
             let mut found = BTreeMap::new();
             for p in points.value.iter().flat_map(|s| &s.points) {
                 assert!(found.insert(p.profile_id, p.total).is_none(), "{when}: a profile is returned twice");
@@ -609,4 +599,9 @@ pub(crate) fn compactor(
             traces: Traces::off(),
         },
     )
+}
+
+/// Whether an answer lacks nothing but the profiles that were deleted for space.
+fn is_whole(missing: &Completeness) -> bool {
+    missing.iter().all(|part| *part == Missing::DeletedForSpace)
 }

@@ -50,6 +50,9 @@ fn advice(status: StatusCode, words: &str, login: Option<&Login>) -> Option<Stri
         }
         (StatusCode::UNAUTHORIZED, Some(login)) if login.source == STORED => "run `flamectl login`".to_owned(),
         (StatusCode::UNAUTHORIZED, Some(login)) => format!("check {}", login.source),
+        (StatusCode::FORBIDDEN, _) if words.contains("only the tenant anonymous") => {
+            "flamectl sends that of --tenant or FLAMESTORE_TENANT".to_owned()
+        }
         // A refusal that names a setting of the server has its own remedy.
         (StatusCode::FORBIDDEN, _) if !words.contains("auth.") => "use another credential or --tenant, or ask the operator for access".to_owned(),
         (StatusCode::NOT_FOUND, _) if words == "404 page not found" => {

@@ -58,9 +58,14 @@ impl Target {
         let queries = Client::new(&Connection { url, ..of_tenant })?;
         let connected_nanos = times::now_nanos();
         let Times { tenant, kept_from_nanos, .. } =
-            get_times(&queries, "").map_err(|failure| match failure.status == Some(StatusCode::NOT_FOUND) {
-                true => failure.at("an import needs Flamestore, and in a cluster the query-frontend at --query-url"),
-                false => failure,
+            get_times(&queries, "").map_err(|failure| match failure.status {
+                Some(StatusCode::NOT_FOUND) => {
+                    failure.at("an import needs Flamestore, and in a cluster the query-frontend at --query-url")
+                }
+                Some(StatusCode::FORBIDDEN) => {
+                    failure.at("to import into another tenant, such as anonymous, use --source-tenant NAME=NEW")
+                }
+                _ => failure,
             })?;
         let end = times::now_nanos() / 1_000_000;
         let request = LabelNamesRequest { matchers: Vec::new(), start: end - HOUR_MS, end };

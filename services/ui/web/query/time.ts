@@ -20,7 +20,8 @@ export const DAY = 86_400_000;
 /** `1h30m` in milliseconds; `undefined` if it is no duration. */
 export function parseDuration(text: string): number | undefined {
   if (!/^(\d+(\.\d+)?(ms|min|mon|[smhdwMy]))+$/.test(text)) return undefined;
-  // Beside hours or seconds, as in `1h30M`, `M` is meant as minutes.
+  // Beside hours or seconds, as in `1h30M`, and above 12, `M` is meant as minutes.
+  if (Number(/([\d.]+)M/.exec(text)?.[1]) > 12) return undefined;
   if (text.includes('M') && /\d(h|s|m(?!on))/.test(text)) return undefined;
   let total = 0;
   for (const [, amount, unit] of text.matchAll(/(\d+(?:\.\d+)?)(ms|min|mon|[smhdwMy])/g)) {
