@@ -142,7 +142,7 @@ fn rows_keep_the_time_and_the_labels_of_their_profile_in_heads_and_blocks() {
         "1 pod=a,service_name=shop main;f;f 6",
         "1 pod=a,service_name=shop main;other 7",
     ];
-    let export = |server: &Server, query: &str| rows(open(server, "a", query).unwrap(), start);
+    let export = |server: &Server, query: &str| rows(open(server, "anonymous", query).unwrap(), start);
     assert_eq!(export(&server, "shop"), expected);
 
     server.stop();
@@ -151,7 +151,7 @@ fn rows_keep_the_time_and_the_labels_of_their_profile_in_heads_and_blocks() {
     expected.push("900000000000 service_name=shop main;late 2");
     assert_eq!(export(&server, "shop"), expected);
     assert_eq!(export(&server, r#"{route=~".+", user=""}"#), expected[..2]);
-    assert_eq!(total(open(&server, "a", "{}").unwrap(), || ()), Ok(4358));
+    assert_eq!(total(open(&server, "anonymous", "{}").unwrap(), || ()), Ok(4358));
     assert!(export(&server, r#"{service="shop", offset=1h}"#).is_empty());
 }
 
@@ -185,15 +185,15 @@ fn exports_larger_than_the_memory_wait_for_their_clients_and_hold_up_no_query() 
     // An export has 240 MB.
     push_wide(&server.client(), 750);
     let expected = WIDE_PROFILES * 750 * 3;
-    let kept = open(&server, "a", "wide").unwrap();
-    let abandoned = open(&server, "a", "wide").unwrap();
+    let kept = open(&server, "anonymous", "wide").unwrap();
+    let abandoned = open(&server, "anonymous", "wide").unwrap();
     let now = now_nanos() / SECOND;
     assert_eq!(server.client().cpu("{}", now - 600, now).total, expected);
-    let refusal = open(&server, "a", "wide").err().expect("a refusal");
+    let refusal = open(&server, "anonymous", "wide").err().expect("a refusal");
     assert!(refusal.starts_with("503") && refusal.contains("all exports"), "{refusal}");
 
     drop(abandoned);
-    until("the end of the abandoned export", || open(&server, "a", "nothing").map(drop));
+    until("the end of the abandoned export", || open(&server, "anonymous", "nothing").map(drop));
     let mut peak = 0;
     assert_eq!(total(kept, || peak = peak.max(server.memory_bytes("RssAnon"))), Ok(expected));
     assert!(peak < MEMORY, "{peak} bytes");
@@ -214,7 +214,7 @@ fn an_export_outlasts_the_idle_timeout_of_connections_between_members() {
         let samples: Vec<Sample<'_>> = stacks.iter().map(|stack| (stack.as_str(), 1, &[][..])).collect();
         push(&client, &format!("s{service}"), now_nanos() - 60 * SECOND, &samples);
     }
-    let stream = open(&members[1].server, "a", "{}").unwrap();
+    let stream = open(&members[1].server, "anonymous", "{}").unwrap();
     std::thread::sleep(Duration::from_secs(3));
     assert_eq!(total(stream, || ()), Ok(12 * 1500));
 }

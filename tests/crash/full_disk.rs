@@ -254,7 +254,7 @@ fn other_files_cost_no_profiles_and_pushes_are_refused_until_they_are_gone() {
     let others = disk.0.join("bucket/others");
     fs::rename(disk.0.join("others"), &others).expect("a move");
     let server = start_on(&disk, "0.25");
-    server.wait_for_log("other files have more than a third");
+    server.wait_for_log("other files have filled it");
     let (status, refusal) = push_small(&server, "refused");
     assert!(status == 503 && refusal.contains("is nearly full"), "{status} {refusal}");
     fs::remove_file(others).expect("a deletion");

@@ -118,6 +118,7 @@ fn documented_commands_succeed() {
         ("/usr/local/share/man/man1", &at("man1")),
         ("01KAJ939G0V1D0K20BV89T4VFT", &block),
         ("remove-tenant team-a", "remove-tenant anonymous"),
+        ("X-Scope-OrgID: team-a", "X-Scope-OrgID: anonymous"),
         ("flamectl watch", "flamectl watch --count 1"),
         ("$GITHUB_STEP_SUMMARY", "summary.md"),
     ];

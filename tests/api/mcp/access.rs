@@ -45,7 +45,7 @@ fn readers_see_only_their_tenants() {
 
 #[test]
 fn links_follow_the_prefix_and_the_name_of_the_server() {
-    let server = Server::start(&["-server.path-prefix=/profiles"]);
+    let server = Server::start(&["-server.path-prefix=/profiles", "-auth.origins=https://flames.example.org"]);
     let client = Client::new(&format!("{}/profiles", server.client().url()));
     push(&client, "shop.cpu{}", now() - MINUTE, &[("main", 100)]);
     let proxied = client.with_header("Host", "flames.example.org").with_header("X-Forwarded-Proto", "https");
