@@ -8,6 +8,7 @@ mod identity;
 mod old_members;
 mod open_upgrade;
 mod partial;
+mod previous_queriers;
 mod programs;
 mod reads;
 mod recording;

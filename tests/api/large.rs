@@ -53,7 +53,7 @@ fn answers(client: &Client, now: i64) -> Vec<(&'static str, Value)> {
 
 #[test]
 fn sums_of_large_values_saturate() {
-    let mut server = Server::start(&[]);
+    let mut server = Server::start(&["-querier.sum-gauges=true"]);
     let now = SystemClock::default().now_nanos() / 1_000_000_000;
     for (at, stacks) in
         [(30, format!("a;b {MAX}\n")), (20, format!("a;b {MAX}\na;c {MAX}\n")), (10, "a;d 5\n".to_owned())]

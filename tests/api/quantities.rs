@@ -1,5 +1,7 @@
 //! Tests rates, levels and weighted flame graphs.
 
+mod plain_calls;
+
 use flamestore_clock::{Clock, SystemClock};
 use flamestore_pprof::encode::{EncodedLabel, PprofWriter};
 use flamestore_tests::client::{CPU, Client, Flame};
@@ -331,104 +333,6 @@ fn a_long_profile_counts_once_in_each_of_its_hours() {
     let whole = scene.ask(CPU, [-10_800, 0], json!({}));
     assert_eq!(number(&whole["total"]["summary"]["sum"]), 10_800_010_000_000.0);
     assert_eq!(scene.functions(CPU, [-1200, -600], CORE, json!({})), rows([("work", 1.0)]));
-}
-
-#[test]
-fn grafana_gets_the_means_of_gauges_if_its_data_source_says_so() {
-    let server = Server::start(&[]);
-    let scene = Scene::of(&server);
-    push_fleet(&scene, [0, 600]);
-    let grafana = server.client().with_header("X-Flamestore-Client", "grafana");
-    let ask = |client: &Client, method: &str, profile_type: &str, more: Value| {
-        client.call(&format!("{QUERIER}/{method}"), &scene.request(profile_type, [0, 600], &more))
-    };
-    for step in [15, 120, 600] {
-        // Grafana does not know this type, and divides it by the step.
-        let unit = MIB * step as f64;
-        let drawn = scene.points(&ask(&grafana, "SelectSeries", MEMORY, json!({"step": step}))["series"][0], unit);
-        assert_eq!(drawn, Vec::from_iter((1..=600 / step).map(|n| (n * step, 300.0))));
-    }
-    let by_pod = ask(&grafana, "SelectSeries", MEMORY, json!({"step": 600, "groupBy": ["pod"], "limit": 2}));
-    let heights: Vec<_> = list(&by_pod["series"]).iter().map(|series| scene.points(series, MIB * 600.0)).collect();
-    assert_eq!(heights, [[(600, 100.0)], [(600, 100.0)]]);
-
-    let graph = Flame::read(&ask(&grafana, "SelectMergeStacktraces", MEMORY, json!({}))["flamegraph"]);
-    let mib = |bytes: i64| rounded(bytes as f64 / MIB);
-    assert_eq!([graph.total, graph.self_values["a"], graph.self_values["c"]].map(mib), [300.0, 100.0, 50.0]);
-    assert_eq!(graph.self_values.values().sum::<i64>(), graph.total);
-
-    // The pods have sent 60 snapshots.
-    let sums = ask(&scene.reader, "SelectMergeStacktraces", MEMORY, json!({}));
-    assert_eq!(number(&sums["flamegraph"]["total"]), 6000.0 * MIB);
-    let [plain, of_grafana] =
-        [&scene.reader, &grafana].map(|client| ask(client, "SelectSeries", CPU, json!({"step": 60})));
-    assert_eq!(plain, of_grafana);
-}
-
-#[test]
-fn a_graph_for_grafana_says_if_it_sums_a_gauge() {
-    let server = Server::start(&[]);
-    let scene = Scene::of(&server);
-    push_fleet(&scene, [0, 600]);
-    let undeclared = server.client().with_header("X-Grafana-User", "admin");
-    let declared = server.client().with_header("X-Flamestore-Client", "grafana");
-    let graph = |client: &Client, profile_type: &str| {
-        let request = scene.request(profile_type, [0, 600], &json!({}));
-        client.call(&format!("{QUERIER}/SelectMergeStacktraces"), &request)["flamegraph"].take()
-    };
-    let sums = graph(&undeclared, MEMORY);
-    assert!(sums["names"][0].as_str().unwrap().starts_with("total (sum of all snapshots: "), "{sums}");
-    assert_eq!(number(&sums["total"]), 6000.0 * MIB);
-    for (client, profile_type) in [(&undeclared, CPU), (&declared, MEMORY), (&scene.reader, MEMORY)] {
-        assert_eq!(graph(client, profile_type)["names"][0], "total");
-    }
-
-    let side = scene.request(MEMORY, [0, 600], &json!({}));
-    let root_of_diff = |client: &Client| {
-        client.call(&format!("{QUERIER}/Diff"), &json!({"left": side, "right": side}))["flamegraph"]["names"][0].take()
-    };
-    assert_eq!(root_of_diff(&undeclared), "total (sums of all snapshots: compare only the shares)");
-    assert_eq!([root_of_diff(&declared), root_of_diff(&scene.reader)], ["total", "total"]);
-}
-
-#[test]
-fn all_views_of_a_gauge_agree_for_grafana() {
-    let server = Server::start(&[]);
-    let scene = Scene::of(&server);
-    push_fleet(&scene, [0, 600]);
-    let grafana = server.client().with_header("X-Flamestore-Client", "grafana");
-    let mib = |value: &Value| rounded(number(value) / MIB);
-    let ask = |more: Value| {
-        grafana.call(&format!("{QUERIER}/SelectMergeStacktraces"), &scene.request(MEMORY, [0, 600], &more))
-    };
-    let table = &ask(json!({"format": "PROFILE_FORMAT_FUNCTIONS"}))["functions"];
-    assert_eq!([mib(&table["total"]), mib(&table["functions"][0]["self"])], [300.0, 100.0]);
-    let sandwich = &ask(json!({"format": "PROFILE_FORMAT_SANDWICH", "sandwichFunction": "main"}))["sandwich"];
-    assert_eq!([mib(&sandwich["total"]), mib(&sandwich["callers"]["total"])], [300.0, 300.0]);
-    let callees = Vec::from_iter(list(&sandwich["callees"]["children"]).iter().map(|node| mib(&node["total"])));
-    assert_eq!(callees, [100.0, 100.0, 50.0, 50.0]);
-
-    let left = scene.request(MEMORY, [0, 600], &json!({}));
-    let right = scene.request(MEMORY, [0, 120], &json!({"labelSelector": r#"{pod="b"}"#}));
-    let diff = &grafana.call(&format!("{QUERIER}/Diff"), &json!({"left": left, "right": right}))["flamegraph"];
-    assert_eq!([mib(&diff["leftTicks"]), mib(&diff["rightTicks"])], [300.0, 100.0]);
-}
-
-#[test]
-fn grafana_draws_the_estimate_of_short_profiles_and_spreads_those_of_datadog() {
-    let server = Server::start(&[]);
-    let scene = Scene::of(&server);
-    (0..120).step_by(15).for_each(|from| scene.cpu("pod=short,profile_interval=15s", [from, from + 5], 5, "main", 1));
-    scene.cpu("pod=long,pyroscope_spy=datadog", [0, 120], 60, "main", 1);
-    let grafana = server.client().with_header("X-Flamestore-Client", "grafana");
-    for pod in ["short", "long"] {
-        let request = scene.request(CPU, [0, 120], &json!({"step": 15, "labelSelector": format!("{{pod={pod:?}}}")}));
-        let series = &grafana.call(&format!("{QUERIER}/SelectSeries"), &request)["series"][0];
-        assert_eq!(scene.points(series, 15e9), Vec::from_iter((1..=8).map(|step| (15 * step, 1.0))), "{pod}");
-    }
-    let more = json!({"step": 15, "labelSelector": r#"{pod="short"}"#, "exemplarType": "EXEMPLAR_TYPE_INDIVIDUAL"});
-    let found = grafana.call(&format!("{QUERIER}/SelectSeries"), &scene.request(CPU, [0, 120], &more));
-    assert_eq!(number(&found["series"][0]["points"][0]["exemplars"][0]["value"]), 5e9, "{found}");
 }
 
 #[test]

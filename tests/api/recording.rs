@@ -91,6 +91,40 @@ fn recording_rules_write_the_sum_of_each_window_once() {
     assert_eq!(receiver.header("authorization"), format!("Basic {}", base64(b"writer:s3cret")));
 }
 
+/// Returns the samples of a gauge whose pods send two snapshots in one window, without the labels of the rule.
+fn samples_of_gauge(flag: &str) -> Vec<String> {
+    let receiver = WriteReceiver::start();
+    let flags = [write_to(receiver.addr()), flag.to_owned()];
+    let mut server = start(&flags);
+    let rule = json!({
+        "id": "objects", "metricName": "profiles_recorded_objects", "groupBy": ["pod"],
+        "matchers": [r#"{__profile_type__="memory:inuse_objects:count::"}"#],
+        "externalLabels": [{ "name": "pod", "value": "others" }],
+    });
+    server.client().call(UPSERT, &rule);
+    let end = recent_window();
+    for (labels, counts) in [("pod=a", [1, 2]), ("pod=others", [10, 10]), ("zone=b", [10, 10])] {
+        for (from_ms, count) in [end * 1000 - 1500, end * 1000 - 1000].into_iter().zip(counts) {
+            let path = format!("/ingest?name=api.inuse_objects%7B{labels}%7D&from={from_ms}&until={}", from_ms + 500);
+            let sent = server.client().post(&path, "text/plain", &[], format!("main {count}\n").as_bytes());
+            assert_eq!(sent.unwrap().0, 200);
+        }
+    }
+    wait_until_recorded(&server.client());
+    restart_without_delay(&mut server, &flags);
+    wait_until_recorded(&server.client());
+    let short = |sample: &String| {
+        sample.replace("__name__=profiles_recorded_objects,", "").replace(",profiles_rule_id=objects", "")
+    };
+    receiver.samples(end).iter().map(short).collect()
+}
+
+#[test]
+fn recording_rules_write_the_mean_of_a_gauge() {
+    assert_eq!(samples_of_gauge("-querier.sum-gauges=false"), ["pod=a 0 1.5", "pod=others 0 20"]);
+    assert_eq!(samples_of_gauge("-querier.sum-gauges=true"), ["pod=a 0 3", "pod=others 0 40"]);
+}
+
 #[test]
 fn recording_rules_catch_up_after_an_outage_of_the_receiver() {
     let (receiver, dir) = (WriteReceiver::start(), tempfile::tempdir().unwrap());

@@ -19,7 +19,7 @@ const (
 type client struct {
 	http   *http.Client
 	tenant string
-	// isGrafana adds the header with which a data source gets the means of gauges.
+	// isGrafana adds the header that names Grafana as the client. Other clients read the headers of partial responses.
 	isGrafana bool
 }
 
@@ -76,6 +76,8 @@ func (c client) sendWithin(ctx context.Context, url, contentType string, body []
 	}
 	if c.isGrafana {
 		request.Header.Set("X-Flamestore-Client", "grafana")
+	} else {
+		request.Header.Set("Accept", "*/*; reads-partial-headers=true")
 	}
 	request.Header.Set("Accept-Encoding", "gzip")
 	answer, err := c.http.Do(request)

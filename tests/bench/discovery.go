@@ -157,7 +157,7 @@ func (d *discovery) verify() {
 			all.longestGap = max(all.longestGap, one.longestGap)
 		}
 		q := query{name: kind.name, method: timeSeries, profileType: kind.profileType, groupBy: "pod", step: time.Minute, asJSON: true,
-			start: d.begin.Truncate(time.Minute), end: b.clock.now().Truncate(time.Minute).Add(time.Minute)}
+			sumsGauge: true, start: d.begin.Truncate(time.Minute), end: b.clock.now().Truncate(time.Minute).Add(time.Minute)}
 		verdict := "as served"
 		if !s.verifyBreakdown(s.ask(q), owed) {
 			verdict = "WRONG"

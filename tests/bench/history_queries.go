@@ -99,11 +99,14 @@ func (h *history) grafanaRows(onGrid query) []coldRow {
 	heap := unaligned
 	heap.profileType = heapProfileType
 	heap.asGrafana = true
+	rates := unaligned
+	rates.asGrafana = true
 	panel := unaligned
 	panel.groupBy = ""
 	pods := query{method: podValues, start: unaligned.start, end: unaligned.end}
 	return []coldRow{
 		{name: "Grafana's series by service, CPU time", queries: []query{unaligned}, verify: h.exactly(nil)},
+		{name: "Grafana's series by service, rates", queries: []query{rates}, verify: h.verifyGauges},
 		{name: "Grafana's series by service, heap", queries: []query{heap}, verify: h.verifyGauges},
 		{name: "Grafana's series by service, limit 10", queries: []query{largest}, verify: h.exactly(nil)},
 		{name: "Grafana's series by service, aligned", queries: []query{aligned}, verify: h.exactly(nil)},

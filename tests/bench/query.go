@@ -52,6 +52,8 @@ type query struct {
 	recorded *recordedRequest
 	// asGrafana sends protobuf with the header that names Grafana as the client.
 	asGrafana bool
+	// sumsGauge asks a series for the sums of the snapshots instead of their means.
+	sumsGauge bool
 	dependency
 
 	step       time.Duration
@@ -157,6 +159,9 @@ func (q query) parameters() parameters {
 	all := append(selection, bounds...)
 	if q.hasSteps() {
 		all = append(all, parameter{"step", 6, q.step.Seconds()})
+	}
+	if q.sumsGauge {
+		all = append(all, parameter{"aggregation", 7, int64(0)})
 	}
 	if q.groupBy != "" {
 		all = append(all, parameter{"groupBy", 5, []string{q.groupBy}})

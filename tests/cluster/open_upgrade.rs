@@ -93,7 +93,7 @@ fn a_distributor_without_credentials_does_not_start_into_the_previous_release() 
     });
 }
 
-fn previous_release() -> PathBuf {
+pub(super) fn previous_release() -> PathBuf {
     std::env::var_os("FLAMESTORE_OTHER_RELEASE").expect("the program of the previous release").into()
 }
 

@@ -31,9 +31,8 @@ def pattern(text: str) -> re.Pattern[str]:
         raise argparse.ArgumentTypeError(str(error)) from error
 
 
-def collect(address: str, selected: set[str]) -> dict[str, Json]:
+def collect(client: Client, selected: set[str]) -> dict[str, Json]:
     """Sends all uploads, because a query can depend on any. Returns the answers to the selected cases."""
-    client = Client(address)
     answers = replay.send_all(client)
     for case in corpus.queries():
         if case["id"] in selected:
@@ -42,8 +41,16 @@ def collect(address: str, selected: set[str]) -> dict[str, Json]:
 
 
 def check_layout(program: Path, layout: str, selected: set[str]) -> verdicts.Verdicts:
+    """Asks all cases with the default settings, and those that add up a gauge again with querier.sum_gauges."""
     with servers.running(program, layout) as deployment:
-        result = verdicts.judge(collect(deployment.address, selected))
+        client = Client(deployment.start())
+        answers = collect(client, selected)
+        sums = {}
+        if of_gauges := [case for case in corpus.queries() if case["id"] in selected and corpus.adds_up_gauge(case)]:
+            client.address = deployment.sum_gauges()
+            sums = {case["id"]: queries.ask(client, case) for case in of_gauges}
+        result = verdicts.judge(answers | sums)
+        verdicts.judge_means(result, answers, sums)
         if result.failed:
             print(servers.last_lines(deployment.folder), file=sys.stderr)
         return result
@@ -64,7 +71,7 @@ def check(program: Path, layouts: list[str], selected: set[str]) -> None:
 
 
 def record(address: str, selected: set[str]) -> None:
-    answers = collect(address, selected)
+    answers = collect(Client(address), selected)
     for case_id, answer in answers.items():
         if answer.get("status") in (0, 502, 503, 504) or answer.get("grpc") in ("UNAVAILABLE", "DEADLINE_EXCEEDED"):
             sys.exit(f"nothing was recorded, because the server does not work: {case_id}: {answer}")

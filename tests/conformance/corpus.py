@@ -2,13 +2,18 @@
 
 import gzip
 import json
+import re
 from functools import cache
 from pathlib import Path
 from typing import Any
+from urllib.parse import unquote
 
 Json = dict[str, Any]
 
 FOLDER = Path(__file__).parent / "cases"
+# The sample types of the gauges in the uploads.
+GAUGE = re.compile(r"\w:(inuse_objects|inuse_space|goroutines?|live|threadcreate):(bytes|count):")
+ADDING_METHODS = {"SelectMergeStacktraces", "SelectMergeSpanProfile", "SelectMergeProfile", "SelectSeries", "Diff"}
 
 
 def read(name: str) -> Any:
@@ -17,6 +22,11 @@ def read(name: str) -> Any:
 
 def queries() -> list[Json]:
     return list(read("cases.json"))
+
+
+def adds_up_gauge(case: Json) -> bool:
+    is_adding = case.get("method") in ADDING_METHODS or case.get("path", "").startswith("/pyroscope/render")
+    return is_adding and GAUGE.search(unquote(json.dumps(case))) is not None
 
 
 def uploads() -> list[Json]:

@@ -18,6 +18,8 @@ class Verdicts:
     equal: list[str] = field(default_factory=list)
     on_purpose: list[str] = field(default_factory=list)
     failed: dict[str, list[str]] = field(default_factory=dict)
+    # The cases whose answers change with querier.sum_gauges.
+    means: list[str] = field(default_factory=list)
 
 
 def deviations() -> list[re.Pattern[str]]:
@@ -52,6 +54,17 @@ def judge(answers: dict[str, Json]) -> Verdicts:
     return verdicts
 
 
+def judge_means(verdicts: Verdicts, answers: dict[str, Json], sums: dict[str, Json]) -> None:
+    """The default settings may give a gauge other data than querier.sum_gauges does, but no other status."""
+    for case_id, summed in sums.items():
+        mean = answers[case_id]
+        outcomes = [{key: value for key, value in answer.items() if key != "data"} for answer in (mean, summed)]
+        if outcomes[0] != outcomes[1]:
+            verdicts.failed[case_id] = [f"{outcomes[0]} by default, but {outcomes[1]} with querier.sum_gauges"]
+        elif mean != summed:
+            verdicts.means.append(case_id)
+
+
 def report(layout: str, verdicts: Verdicts) -> None:
     for case_id, differences in verdicts.failed.items():
         print(f"{layout}: FAIL {case_id}", *differences, sep="\n    ")
@@ -60,5 +73,5 @@ def report(layout: str, verdicts: Verdicts) -> None:
             print(f"{layout}: no checked case needs the deviation {rule.pattern}")
     print(
         f"{layout}: {len(verdicts.equal)} equal, {len(verdicts.on_purpose)} differ on purpose, "
-        f"{len(verdicts.failed)} failed"
+        f"{len(verdicts.failed)} failed; {len(verdicts.means)} about gauges needed querier.sum_gauges"
     )

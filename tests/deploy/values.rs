@@ -301,12 +301,12 @@ fn the_data_source_numbers_its_headers_without_a_gap() {
     if !has("helm") {
         return;
     }
-    let (tenant, client) = ("X-Scope-OrgID: anonymous", "X-Flamestore-Client: grafana");
+    let tenant = "X-Scope-OrgID: anonymous";
     for (has_tenants, timeout, expected) in [
-        (false, None, vec![client]),
-        (true, None, vec![tenant, client]),
-        (false, Some(3), vec![client, "Connect-Timeout-Ms: 1000"]),
-        (true, Some(3600), vec![tenant, client, "Connect-Timeout-Ms: 3598000"]),
+        (false, None, vec![]),
+        (true, None, vec![tenant]),
+        (false, Some(3), vec!["Connect-Timeout-Ms: 1000"]),
+        (true, Some(3600), vec![tenant, "Connect-Timeout-Ms: 3598000"]),
     ] {
         let (source, headers) = data_source(&Rendered::of(&json!({
             "dataSource": {"enabled": true, "timeout": timeout},

@@ -171,7 +171,7 @@ impl Client {
         Ok((Flame::read(&answer["flamegraph"]), missing))
     }
 
-    /// Returns the merged flame graph for a profile type and a selector. Times are in seconds.
+    /// Returns the sums of the stored stacks for a profile type and a selector, also of a gauge. Times are in seconds.
     pub fn merged(&self, profile_type: &str, selector: &str, from: i64, until: i64) -> Flame {
         Flame::read(&self.graph(profile_type, selector, from, until))
     }
@@ -184,6 +184,7 @@ impl Client {
                 "profileTypeID": profile_type,
                 "labelSelector": selector,
                 "start": from * 1000, "end": until * 1000, "maxNodes": 1_000_000,
+                "aggregation": "TIME_SERIES_AGGREGATION_TYPE_SUM",
             }),
         );
         answer["flamegraph"].take()

@@ -14,7 +14,7 @@ use super::{TENANTS, days_ago, fleet, spawn_import, total};
 use crate::cluster::support::{at, start_all_roles};
 use crate::flamectl::run_at;
 
-const FLAGS: [&str; 2] = [TENANTS, "-retention-period=0"];
+const FLAGS: [&str; 3] = [TENANTS, "-retention-period=0", "-querier.sum-gauges=true"];
 
 /// Kills the first import together with the server, and repeats it twice. Calls `check` after each repetition.
 pub(super) fn import_after_a_kill(source: &Path, check: impl Fn(&Client)) {

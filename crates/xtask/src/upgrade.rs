@@ -8,11 +8,12 @@ use crate::dependency_cache;
 use crate::shell::{Failure, cargo_command, command, finish, output, target_dir};
 use crate::test_run;
 
-const TESTS: [&str; 4] = [
+const TESTS: [&str; 5] = [
     "cluster::faults::every_profile_counts_once_during_upgrades_and_faults",
     "cluster::open_upgrade::an_open_cluster_stays_open_with_one_setting",
     "cluster::open_upgrade::an_open_cluster_gets_credentials_and_a_secret",
     "cluster::open_upgrade::a_distributor_without_credentials_does_not_start_into_the_previous_release",
+    "cluster::previous_queriers::gauges_and_rates_are_right_beside_a_querier_of_the_previous_release",
 ];
 
 pub(crate) fn test(revision: Option<&str>) -> Result<(), Failure> {

@@ -15,9 +15,9 @@
 {{- if eq (include "flamestore.scheme" .) "https" }}
 {{- $_ := merge $source (dict "jsonData" (dict "tlsAuthWithCACert" true) "secureJsonData" (dict "tlsCACert" "$FLAMESTORE_CA")) }}
 {{- end }}
-{{- $headers := list (list "X-Flamestore-Client" "grafana") }}
+{{- $headers := list }}
 {{- if include "flamestore.hasTenants" . }}
-{{- $headers = prepend $headers (list "X-Scope-OrgID" $tenant) }}
+{{- $headers = append $headers (list "X-Scope-OrgID" $tenant) }}
 {{- end }}
 {{- with int $s.timeout }}
 {{- $_ := set $source.jsonData "timeout" . }}

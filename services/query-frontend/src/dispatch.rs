@@ -10,7 +10,7 @@ use flamestore_contract::Answer;
 use flamestore_model::{Completeness, Fault, FaultId, Missing};
 use flamestore_remote::{Failover, RunOutput, SignsOfLife, can_try_another};
 use flamestore_request_codec::{decode_response, encode_request};
-use flamestore_ring::{Member, Role};
+use flamestore_ring::{Member, PROTOCOL, Role};
 use flamestore_server::Context;
 use flamestore_tasks::blocking;
 use futures::FutureExt;
@@ -26,7 +26,19 @@ fn missed_processes(answer: &Answer<AnyResponse>) -> usize {
     answer.completeness.iter().filter(|missing| matches!(missing, Missing::Process(_))).count()
 }
 
+/// Queriers of 0.7 ignore the rules for values.
+fn is_current(querier: &Member) -> bool {
+    querier.protocol >= PROTOCOL
+}
+
 impl QuerierPool {
+    /// Whether there are queriers of 0.7, and no current one that has worked lately.
+    pub(crate) fn has_only_previous_release(&self) -> bool {
+        let ring = self.context.cluster.ring(Role::Querier);
+        let is_usable = |querier: &Member| is_current(querier) && !self.context.peers.is_avoided(querier);
+        !self.context.me().has(Role::Querier) && !ring.members().all(is_current) && !ring.members().any(is_usable)
+    }
+
     /// Tries further queriers while one fails for a reason of its own, is silent, or cannot read the bucket. If one has
     /// missed a process, one more is asked, because the fault may be in its own network.
     pub(crate) async fn dispatch(
@@ -35,6 +47,9 @@ impl QuerierPool {
         request: &AnyRequest,
     ) -> Result<Answer<AnyResponse>, Fault> {
         let mut others = self.queriers();
+        if request.needs_current_querier(limits) {
+            others.retain(is_current);
+        }
         let first = self.assign(&mut others);
         // A tenant may get an error in place of the partial answer of a querier without the bucket.
         let mut failover = self

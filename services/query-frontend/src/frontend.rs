@@ -52,12 +52,17 @@ impl Frontend {
     /// Returns the client of a request that has passed the RPC layer.
     pub(crate) fn caller(self: &Arc<Self>, request: &http::Extensions) -> Result<Caller, Fault> {
         let capabilities = request.get::<Capabilities>().copied().unwrap_or_default();
-        Ok(Caller {
+        let caller = Caller {
             utf8_names: capabilities.allow_utf8_label_names,
             reads_report: capabilities.reads_partial_headers,
             report: request.get().cloned().unwrap_or_default(),
             ..Caller::new(self.clone(), Tenants::of(request)?.all())
-        })
+        };
+        let mut values = caller.limits.values;
+        // Our header asks for means, also where other clients get sums.
+        values.averages_gauges |= capabilities.grafana.is_some_and(|grafana| grafana.is_declared);
+        values.averages_gauges &= !capabilities.expects_sums;
+        Ok(caller.with_values(values))
     }
 
     /// Waits until a querier has room.
@@ -124,11 +129,15 @@ pub(crate) fn max_exports(context: &Context) -> usize {
 impl Queriers for Frontend {
     fn limits(&self, tenants: &[TenantId]) -> QueryLimits {
         let all: Vec<_> = tenants.iter().map(|tenant| self.context.overrides.of(tenant)).collect();
-        QueryLimits::new(tenants.iter().zip(all.iter().map(|limits| &**limits)), self.context.clock.now_nanos())
+        let of_tenants = tenants.iter().zip(all.iter().map(|limits| &**limits));
+        let mut limits = QueryLimits::new(of_tenants, self.context.clock.now_nanos());
+        limits.values.averages_gauges = !self.context.config.querier.sum_gauges;
+        limits
     }
 
     async fn run(&self, limits: &Arc<QueryLimits>, request: AnyRequest) -> Result<Answer<AnyResponse>, Fault> {
-        if request.expands() {
+        let lacks_querier = request.needs_current_querier(limits) && self.pool.has_only_previous_release();
+        if request.expands() || lacks_querier {
             let _permits = self.admit_here(limits).await?;
             return self.count_partial(self.session(limits).answer(request).await);
         }

@@ -41,6 +41,11 @@ fn done<T>(result: Result<T, Fault>) -> Answer<T> {
     result.map(Response::new).map_err(to_status)
 }
 
+/// Gauges are sums only if a request says so.
+pub(crate) fn aggregating(caller: Caller, aggregation: Option<i32>) -> Caller {
+    if aggregation == Some(types::TimeSeriesAggregationType::Sum.into()) { caller.summing_gauges() } else { caller }
+}
+
 /// Returns the selection of a request for labels. Returns `None` if its range is older than the maximum lookback.
 fn select(caller: &Caller, matchers: &[String], start: i64, end: i64) -> Result<Option<Select>, Fault> {
     let range = caller.limits.checked(start, end)?;
@@ -59,7 +64,7 @@ impl QuerierService for QuerierRpc {
                 Some(range) => caller.profile_types(Select::everything(range)).await?,
                 None => Vec::new(),
             };
-            let profile_types = found
+            let profile_types: Vec<_> = found
                 .into_iter()
                 .map(|t| types::ProfileType {
                     id: t.to_string(),
@@ -70,6 +75,7 @@ impl QuerierService for QuerierRpc {
                     period_unit: t.period_unit,
                 })
                 .collect();
+            partial::allow_unmarked(&caller, profile_types.is_empty())?;
             Ok(wire::ProfileTypesResponse { profile_types })
         };
         done(answer.await)
@@ -90,7 +96,7 @@ impl QuerierService for QuerierRpc {
             let limit = if r.limit == 0 { usize::MAX } else { r.limit as usize };
             let truncated = names.len() > limit;
             names.truncate(limit);
-            Ok(types::LabelValuesResponse { names, truncated })
+            Ok(types::LabelValuesResponse { names: partial::label_values(&caller, names)?, truncated })
         };
         done(answer.await)
     }
@@ -103,7 +109,7 @@ impl QuerierService for QuerierRpc {
                 Some(select) => caller.label_names(select).await?,
                 None => Vec::new(),
             };
-            Ok(types::LabelNamesResponse { names })
+            Ok(types::LabelNamesResponse { names: partial::label_names(&caller, names)? })
         };
         done(answer.await)
     }
@@ -118,6 +124,7 @@ impl QuerierService for QuerierRpc {
             };
             let labels_set =
                 found.into_iter().map(|set| types::Labels { labels: set.into_iter().map(pair_of).collect() }).collect();
+            let labels_set = partial::series(&caller, labels_set, |it: &mut types::Labels| &mut it.labels)?;
             Ok(wire::SeriesResponse { labels_set })
         };
         done(answer.await)
@@ -128,8 +135,8 @@ impl QuerierService for QuerierRpc {
         request: Request<wire::SelectMergeStacktracesRequest>,
     ) -> Answer<wire::SelectMergeStacktracesResponse> {
         let answer = async {
-            let caller = self.0.caller(request.extensions())?;
             let r = request.get_ref();
+            let caller = aggregating(self.0.caller(request.extensions())?, r.aggregation);
             let merge = MergeRequest { origins: r.origins, groups: quantities::groups(r)?, ..merge_request(r)? };
             let mut out = wire::SelectMergeStacktracesResponse::default();
             let merged = if r.weighted {
@@ -159,7 +166,7 @@ impl QuerierService for QuerierRpc {
                 }
                 MergeAnswer::Dot(text) => out.dot = text.unwrap_or_default(),
                 MergeAnswer::Pprof(bytes) => {
-                    out.pprof = Some(wire::PprofProfile { profile: Some(partial::pprof(&caller, pprof(&bytes)?)?) });
+                    out.pprof = Some(wire::PprofProfile { profile: Some(pprof(&bytes)?) });
                 }
             }
             Ok(out)
@@ -172,8 +179,8 @@ impl QuerierService for QuerierRpc {
         request: Request<wire::SelectMergeSpanProfileRequest>,
     ) -> Answer<wire::SelectMergeSpanProfileResponse> {
         let answer = async {
-            let caller = self.0.caller(request.extensions())?;
             let r = request.get_ref();
+            let caller = aggregating(self.0.caller(request.extensions())?, r.aggregation);
             let fields = SelectFields {
                 profile_type_id: &r.profile_type_id,
                 label_selector: &r.label_selector,
@@ -205,8 +212,8 @@ impl QuerierService for QuerierRpc {
 
     async fn select_merge_profile(&self, request: Request<wire::SelectMergeProfileRequest>) -> Answer<Profile> {
         let answer = async {
-            let caller = self.0.caller(request.extensions())?;
             let r = request.get_ref();
+            let caller = aggregating(self.0.caller(request.extensions())?, r.aggregation);
             let (stacks, go_pgo) = stack_selector(r.stack_trace_selector.as_ref())?;
             let fields = SelectFields {
                 profile_type_id: &r.profile_type_id,
@@ -222,15 +229,15 @@ impl QuerierService for QuerierRpc {
                 go_pgo,
                 ..MergeRequest::new(fields.read()?, millis(r.start), millis(r.end))
             };
-            partial::pprof(&caller, pprof(&caller.run(PprofRequest(merge)).await?)?)
+            pprof(&caller.run(PprofRequest(merge)).await?)
         };
         done(answer.await)
     }
 
     async fn select_series(&self, request: Request<wire::SelectSeriesRequest>) -> Answer<wire::SelectSeriesResponse> {
         let answer = async {
-            let caller = self.0.caller(request.extensions())?;
             let r = request.get_ref();
+            let caller = aggregating(self.0.caller(request.extensions())?, r.aggregation);
             let (stacks, _) = stack_selector(r.stack_trace_selector.as_ref())?;
             if r.exemplar_type() == types::ExemplarType::Span {
                 return Err(Fault::invalid(
@@ -253,6 +260,7 @@ impl QuerierService for QuerierRpc {
                 exemplars: r.exemplar_type() == types::ExemplarType::Individual,
             };
             let wanted = fields.read()?;
+            let caller = grafana::for_series(caller, request.extensions(), r, &wanted.profile_type);
             let series = SeriesRequest {
                 wanted,
                 start_ms: millis(r.start),
@@ -260,9 +268,9 @@ impl QuerierService for QuerierRpc {
                 step_seconds: r.step,
                 options,
             };
-            let series = grafana::series(&caller, request.extensions(), series).await?;
+            let series = caller.run(series).await?;
             let mut series: Vec<_> = series.into_iter().map(series_of_wire).collect();
-            if grafana::capabilities(request.extensions()).may_be_grafana {
+            if grafana::has_sent(request.extensions()) {
                 partial::mark_groups(&caller, &mut series)?;
             }
             Ok(wire::SelectSeriesResponse { series: partial::series(&caller, series, |it| &mut it.labels)? })
@@ -296,7 +304,8 @@ impl QuerierService for QuerierRpc {
     async fn diff(&self, request: Request<wire::DiffRequest>) -> Answer<wire::DiffResponse> {
         let answer = async {
             let caller = self.0.caller(request.extensions())?;
-            let (_, client, r) = request.into_parts();
+            let r = request.into_inner();
+            let caller = r.left.iter().chain(&r.right).map(|side| side.aggregation).fold(caller, aggregating);
             let side = |side: Option<wire::SelectMergeStacktracesRequest>, name: &'static str| {
                 let side =
                     side.ok_or_else(|| Fault::invalid(format!("{name} is missing: a diff requires two selections")))?;
@@ -308,7 +317,7 @@ impl QuerierService for QuerierRpc {
             let form = diff_form(&r)?;
             let (left, right) = (side(r.left, "left")?, side(r.right, "right")?);
             let request = DiffRequest { left, right, form, max_nodes: r.max_nodes, has_means: false };
-            let compared = grafana::diff(&caller, &client, request).await?;
+            let compared = caller.run(request).await?;
             let mut out = wire::DiffResponse::default();
             match compared {
                 DiffAnswer::Flamegraph(diff) => out.flamegraph = Some(flamegraph_diff(partial::diff(&caller, diff)?)),
@@ -333,7 +342,9 @@ impl QuerierService for QuerierRpc {
             if tenants != 1 {
                 return Err(Fault::invalid(format!("expected 1 tenant, got {tenants}")));
             }
-            Ok(match caller.run(BoundsRequest {}).await? {
+            let bounds = caller.run(BoundsRequest {}).await?;
+            partial::allow_unmarked(&caller, bounds.is_none())?;
+            Ok(match bounds {
                 None => types::GetProfileStatsResponse::default(),
                 Some(range) => types::GetProfileStatsResponse {
                     data_ingested: true,
@@ -351,6 +362,7 @@ impl QuerierService for QuerierRpc {
             let r = request.into_inner();
             let request = AnalyzeRequest { query: r.query, start_ms: millis(r.start), end_ms: millis(r.end) };
             let analysis = self.0.analyze(&caller, &request).await?;
+            partial::allow_unmarked(&caller, false)?;
             // Clients interpret an empty response as an unknown cost.
             Ok(analysis.map(analysis_of_wire).unwrap_or_default())
         };
@@ -395,6 +407,7 @@ fn stack_selector(selector: Option<&types::StackTraceSelector>) -> Result<(Stack
             exclude: filter.exclude_function_names.clone(),
             include_regex: filter.include_function_name_regexes.clone(),
             exclude_regex: filter.exclude_function_name_regexes.clone(),
+            leaves: Vec::new(),
         })?,
     };
     let call_site = selector.call_site.iter().map(|l| l.name.clone()).collect();

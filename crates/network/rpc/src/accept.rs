@@ -3,6 +3,8 @@
 use http::HeaderMap;
 use http::header::ACCEPT;
 
+use crate::grafana::{Grafana, is_connect_go, user_agent};
+
 /// Capabilities that a client declares. The router attaches them to the request as an extension.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Capabilities {
@@ -10,17 +12,19 @@ pub struct Capabilities {
     pub allow_utf8_label_names: bool,
     /// Whether the client reads the headers of partial responses, so that their bodies need no mark.
     pub reads_partial_headers: bool,
-    /// Whether the client has said in a header of its own that it is Grafana, and so wants gauges as means.
-    pub is_grafana: bool,
-    /// Whether the request looks like one of Grafana, also without that header.
-    pub may_be_grafana: bool,
+    pub grafana: Option<Grafana>,
+    /// Whether it has the user agent of the library that Grafana's data source and other Go programs use.
+    pub is_connect_go: bool,
+    /// flamectl 0.7 takes the plain merge of a gauge for a sum, and may divide it itself.
+    pub expects_sums: bool,
 }
 
 /// Parses all `Accept` headers. Returns `None` if one of them is not a list of media types.
 pub(crate) fn read(headers: &HeaderMap) -> Option<Capabilities> {
     let mut capabilities = Capabilities {
-        is_grafana: crate::grafana::is_declared(headers),
-        may_be_grafana: crate::grafana::has_sent(headers),
+        grafana: Grafana::of(headers),
+        is_connect_go: is_connect_go(headers),
+        expects_sums: user_agent(headers).starts_with("flamectl/0.7."),
         ..Capabilities::default()
     };
     for value in headers.get_all(ACCEPT) {

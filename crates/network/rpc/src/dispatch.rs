@@ -229,6 +229,8 @@ impl ProcessService {
         };
         let budget = inner.response_budget.as_ref().filter(|_| target.access == Access::Read);
         let budget = budget.and_then(|budget| Some((budget, parts.extensions.get::<Tenants>()?.all().to_vec())));
+        let reads_headers = parts.extensions.get::<accept::Capabilities>().is_some_and(|it| it.reads_partial_headers);
+        let report = parts.extensions.get::<QueryReport>().cloned().unwrap_or_default();
         let request = Request::from_parts(parts, body);
         let response = match (target.protocol, target.connect) {
             (Protocol::Grpc, _) => grpc::answer(inner, request).await,
@@ -236,6 +238,9 @@ impl ProcessService {
             (Protocol::Other, Some(method)) => connect::answer(inner, method, request).await,
             (Protocol::Other, None) => plain::answer(inner, request, target.is_streamed).await,
         };
+        if !reads_headers && let Err(fault) = report::check_marked(&report, &response) {
+            return target.error(&HeaderMap::new(), fault);
+        }
         let Some((budget, tenants)) = budget else { return response };
         let (parts, body) = response.into_parts();
         match budget.limit(tenants, body).await {

@@ -57,6 +57,7 @@ pub use flamestore_auth::{SessionId, TenantScope};
 pub use gate::{
     AccessObserver, AuditDetail, Connection, Gate, LOGIN_COOKIE, RefusedRequest, Requester, SESSION_COOKIE, challenge,
 };
+pub use grafana::Grafana;
 pub use guard::Guard;
 pub use internal::is_internal;
 pub use observe::{ObservedRequest, RequestObserver};

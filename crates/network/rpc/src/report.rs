@@ -1,7 +1,7 @@
 //! Reports what the queries of a request have read and missed, in response headers of all protocols.
 
-use flamestore_model::{Missing, QueryReport, Reads, ReportTotals};
-use http::{HeaderMap, HeaderValue};
+use flamestore_model::{Fault, FaultId, Missing, QueryReport, Reads, ReportTotals};
+use http::{HeaderMap, HeaderValue, Response};
 
 use crate::escape::header_text;
 
@@ -18,7 +18,7 @@ const MAX_NAMED: usize = 8;
 
 /// Sets the headers of a response. A request without queries gets none.
 pub(crate) fn add_headers(report: &QueryReport, headers: &mut HeaderMap) {
-    let Some(ReportTotals { reads, completeness }) = &report.totals() else { return };
+    let Some(ReportTotals { reads, completeness, .. }) = &report.totals() else { return };
     let Reads { blocks, cached_blocks, tables, cached_tables, requests, bytes, pages, cached_pages, .. } = reads;
     let stats = format!(
         "blocks={blocks}, cached-blocks={cached_blocks}, tables={tables}, cached-tables={cached_tables}, \
@@ -39,6 +39,20 @@ pub(crate) fn add_headers(report: &QueryReport, headers: &mut HeaderMap) {
             headers.insert(name, value);
         }
     }
+}
+
+/// Fails if a successful response lacks data, and its body does not say so. Clients that read no headers would take it for complete.
+pub(crate) fn check_marked<B>(report: &QueryReport, response: &Response<B>) -> Result<(), Fault> {
+    let is_grpc_error = response.headers().get("grpc-status").is_some_and(|status| status != "0");
+    if !response.status().is_success() || is_grpc_error || report.is_marked() || !report.lacks_data() {
+        return Ok(());
+    }
+    let message = format!(
+        "the result would be incomplete, and its format cannot show that: cannot read {}; to get it anyway, send the header \
+         Accept: */*; reads-partial-headers=true",
+        report.completeness()
+    );
+    Err(Fault::of(FaultId::PartialResult, message))
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use http::HeaderMap;
 
-use crate::grafana;
+use crate::grafana::Grafana;
 
 const USUAL_ADVICE: &str =
     "ask for a shorter range or fewer series, or raise querier.timeout and the timeout of the client";
@@ -16,7 +16,7 @@ const GRAFANA_ADVICE: &str = "ask for a shorter range or fewer series, or raise 
 
 /// Returns the timeout of a request. `asked` is the one that its client has declared.
 pub(crate) fn of_request(max: Option<Duration>, asked: Option<Duration>, headers: &HeaderMap) -> Option<Duration> {
-    let of_client = asked.or_else(|| grafana::has_sent(headers).then_some(GRAFANA_TIMEOUT));
+    let of_client = asked.or_else(|| Grafana::of(headers).map(|_| GRAFANA_TIMEOUT));
     max.into_iter().chain(of_client).min()
 }
 

@@ -29,8 +29,10 @@ impl Toolbox {
         let range = self.caller.limits.checked(scope.period.from_ms, scope.period.until_ms)?;
         let wanted = scope.wanted.clone();
         let range = range.map(without_end);
+        // Only the shares count, which rounded means would distort.
+        let caller = self.caller.clone().summing_gauges();
         let report =
-            self.caller.run(LinesRequest { wanted, range, function: function.clone(), only_largest: false }).await?;
+            caller.run(LinesRequest { wanted, range, function: function.clone(), only_largest: false }).await?;
 
         let share = |value: i64| fraction(value, report.total);
         let cells = |value: i64| [percentage(share(value)), scope.show(&quantity.summary, share(value))];

@@ -47,15 +47,19 @@ pub(crate) struct WholeProfile {
 }
 
 impl WholeProfile {
-    /// Returns the labels of the exemplar: those that all parts share and that are not in `group_by`.
     pub(crate) fn labels(&self, group_by: &[String]) -> LabelList {
-        let first = [names::PROFILE_TYPE, names::SERVICE_NAME_PRIVATE];
-        let shown = |name: &str| !group_by.iter().any(|g| g == name);
-        let pair = |name: &str, value: &str| (name.to_owned(), value.to_owned());
-        let head = first.iter().filter_map(|name| self.labels.get(name).map(|value| pair(name, value)));
-        let tail = self.labels.iter().filter(|l| !first.contains(&&*l.name)).map(|l| pair(&l.name, &l.value));
-        head.chain(tail).filter(|(name, _)| shown(name)).collect()
+        exemplar_labels(&self.labels, group_by)
     }
+}
+
+/// Takes the labels that all parts of a profile share. Returns those that are not in `group_by`.
+pub(crate) fn exemplar_labels(labels: &Labels, group_by: &[String]) -> LabelList {
+    let first = [names::PROFILE_TYPE, names::SERVICE_NAME_PRIVATE];
+    let shown = |name: &str| !group_by.iter().any(|g| g == name);
+    let pair = |name: &str, value: &str| (name.to_owned(), value.to_owned());
+    let head = first.iter().filter_map(|name| labels.get(name).map(|value| pair(name, value)));
+    let tail = labels.iter().filter(|l| !first.contains(&&*l.name)).map(|l| pair(&l.name, &l.value));
+    head.chain(tail).filter(|(name, _)| shown(name)).collect()
 }
 
 /// Profiles by cell (a time step, or a time step with a span) and id.

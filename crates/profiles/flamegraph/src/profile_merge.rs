@@ -28,7 +28,7 @@ pub use unnamed::{UnnamedBinary, UnnamedCode};
 use crate::profile_merge::index::{Index, MapKey};
 pub(crate) use crate::profile_merge::tables::View;
 pub(crate) use crate::profile_merge::tables::{NONE, Tables};
-use crate::tree::sum_up;
+use crate::tree::{scale_stacks, sum_up};
 
 /// Samples of any number of datasets, merged by stack.
 #[derive(Debug, Clone, Default)]
@@ -91,6 +91,11 @@ impl ProfileMerge {
     /// Returns the sum of all samples.
     pub fn total(&self) -> i64 {
         self.values.iter().fold(0i64, |sum, v| sum.saturating_add(*v))
+    }
+
+    /// Multiplies all values by a factor, and rounds them like [`Tree::scale`](crate::Tree::scale).
+    pub fn scale(&mut self, factor: f64) {
+        scale_stacks(&self.tables.parent, &mut self.values, factor);
     }
 
     /// Heap memory in bytes, for memory budgets. The index is estimated to be as large as the tables.

@@ -29,10 +29,10 @@ mod weights;
 
 pub use flamestore_model::QuantityKind;
 use flamestore_model::marks::Marks;
-use flamestore_model::{Annotation, ProfileId};
+use flamestore_model::{Annotation, Labels, ProfileId};
 use serde::{Deserialize, Serialize};
 
-use crate::group::LabelList;
+use crate::group::{LabelList, exemplar_labels};
 pub use catalog::SeriesCatalog;
 pub use context::{near_range, reach_range, read_range};
 pub use day::{DayMinutes, DaySum};
@@ -62,6 +62,9 @@ pub struct QuantityOptions {
     /// Maximum number of listed groups with points. 0: all.
     pub points_limit: usize,
     pub exemplars: bool,
+    /// Gives the exemplars their labels.
+    #[serde(default)]
+    pub exemplar_labels: bool,
     /// The range ends in the present, so no stored work is after it.
     #[serde(default)]
     pub ends_now: bool,
@@ -152,18 +155,34 @@ pub struct QuantityPoint {
     pub value: f64,
     /// The mean number of instances in that time.
     pub instances: f64,
+    /// The length of that time. It does not travel between processes.
+    #[serde(skip)]
+    pub seconds: f64,
     /// The annotations of the profiles that start in the step. Only the total has them.
     pub annotations: Vec<Annotation>,
     pub exemplar: Option<StepExemplar>,
 }
 
 /// The profile that contributes most to a step.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct StepExemplar {
     pub profile_id: ProfileId,
     pub time_ms: i64,
     /// The stored value of the profile.
     pub total: i64,
+    /// Its rate or level. A process of 0.7 does not send it.
+    #[serde(default)]
+    pub value: Option<f64>,
+    /// The labels that all selected series of the profile have.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    labels: Option<Labels>,
+}
+
+impl StepExemplar {
+    /// Returns its labels without those of its group. See [`QuantityOptions::exemplar_labels`].
+    pub fn labels(&self, group_by: &[String]) -> LabelList {
+        self.labels.as_ref().map(|labels| exemplar_labels(labels, group_by)).unwrap_or_default()
+    }
 }
 
 /// The quantities of a whole range. All are 0 if it has no data.

@@ -59,14 +59,9 @@ impl Tree {
         self.self_values.iter().fold(0i64, |sum, v| sum.saturating_add(*v))
     }
 
-    /// Multiplies all values by a factor. Rounds their running sum, so that many small values keep their total.
+    /// Multiplies all values by a factor. The total of each node is then off by at most 1.
     pub fn scale(&mut self, factor: f64) {
-        let mut sum = 0i64;
-        for value in &mut self.self_values {
-            let before = scaled(sum, factor);
-            sum = sum.saturating_add(*value);
-            *value = scaled(sum, factor) - before;
-        }
+        scale_stacks(&self.parent, &mut self.self_values, factor);
     }
 
     pub fn is_empty(&self) -> bool {
@@ -233,4 +228,34 @@ pub(crate) fn sum_up(parent: &[u32], mut values: Vec<i64>) -> Vec<i64> {
         values[up] = values[up].saturating_add(values[node]);
     }
     values
+}
+
+/// Rounds the edges of the nodes in a flame graph instead of their values, so that many small values keep their total.
+pub(crate) fn scale_stacks(parent: &[u32], values: &mut [i64], factor: f64) {
+    let totals = sum_up(parent, values.to_vec());
+    // For each node, the start of its next child.
+    let mut next = vec![0i64; values.len()];
+    for (node, (value, up)) in values.iter_mut().zip(parent).enumerate() {
+        let mut start = 0;
+        if node > 0 {
+            start = next[*up as usize];
+            next[*up as usize] = start.saturating_add(totals[node]);
+        }
+        next[node] = start.saturating_add(*value);
+        *value = scaled(next[node], factor) - scaled(start, factor);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn scaling_keeps_the_total_of_each_subtree() {
+        // The children of the nodes 1 and 2 alternate.
+        let parent = Vec::from_iter([0, 0, 0].into_iter().chain([1, 2].repeat(10)));
+        let mut values = Vec::from_iter([0, 0, 0].into_iter().chain([1; 20]));
+        scale_stacks(&parent, &mut values, 0.5);
+        assert_eq!(sum_up(&parent, values)[..3], [10, 5, 5]);
+    }
 }

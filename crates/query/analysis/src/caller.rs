@@ -9,6 +9,7 @@ use flamestore_tasks::Priority;
 
 use crate::limits::QueryLimits;
 use crate::request::{AnyRequest, AnyResponse, QuerierRequest};
+use crate::values::ValueRules;
 
 /// The processes that run requests.
 #[async_trait]
@@ -61,6 +62,19 @@ impl Caller {
         let mut caller = Caller::new(queriers, std::slice::from_ref(tenant));
         Arc::make_mut(&mut caller.limits).priority = Priority::Background;
         caller
+    }
+
+    /// Returns a caller that gets the sums of the snapshots of gauges, as from Pyroscope.
+    #[must_use]
+    pub fn summing_gauges(self) -> Self {
+        let values = ValueRules { averages_gauges: false, ..self.limits.values };
+        self.with_values(values)
+    }
+
+    #[must_use]
+    pub fn with_values(mut self, values: ValueRules) -> Self {
+        Arc::make_mut(&mut self.limits).values = values;
+        self
     }
 
     pub async fn run<R: QuerierRequest>(&self, request: R) -> Result<R::Response, Fault> {

@@ -1,12 +1,12 @@
 //! Compares the merged profiles of two selections.
 
-use flamestore_flamegraph::{Diff, FunctionTable, FunctionTableDiff, Sandwich};
+use flamestore_contract::Query;
+use flamestore_flamegraph::{Diff, FunctionTable, FunctionTableDiff, Sandwich, Tree};
 use flamestore_model::Fault;
 use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
 
 use crate::origins::TreeDetails;
-use crate::quantities::WeightedTree;
 use crate::session::Session;
 use crate::stacktraces::{MergeForm, MergeRequest, shown};
 
@@ -18,7 +18,7 @@ pub struct DiffRequest {
     pub form: MergeForm,
     /// `None` means the larger limit of the two selections.
     pub max_nodes: Option<i64>,
-    /// Compares the means of gauges instead of sums.
+    /// A query-frontend of 0.7 asks for the means of gauges with this. Others use [`ValueRules`](crate::ValueRules).
     pub has_means: bool,
 }
 
@@ -44,29 +44,52 @@ impl Session {
         let right_range = right.range(limits).map_err(|f| f.at("right"))?;
         let labels = left.labels(&form).or_else(|| right.labels(&form));
         let details = TreeDetails { origins: false, files: labels.is_some() };
-        let tree = async |side: &MergeRequest, range| {
-            if !has_means {
-                return self.tree(details.of(side.wanted.within(range))).await;
-            }
-            let WeightedTree { mut tree, quantity } =
-                Box::pin(self.weighted_merge(&side.wanted, range, details, None)).await?;
-            tree.scale(quantity.scale);
-            Ok(tree)
+        let read = async |side: &MergeRequest, range| {
+            let merged = if has_means {
+                Box::pin(self.mean_merge(&side.wanted, range, details, Query::Tree)).await?
+            } else {
+                self.client_merge(&side.wanted, range, details, Query::Tree).await?
+            };
+            Ok::<_, Fault>(Side { tree: merged.stacks.tree()?.value, factor: merged.factor })
         };
-        let (left, right) = futures::try_join!(tree(&left, left_range), tree(&right, right_range))?;
-        let [left, right] = blocking(move || [left, right].map(|tree| shown(tree, labels.as_ref()))).await?;
-        blocking(move || match form {
-            MergeForm::Functions => {
-                let (left, right) = (FunctionTable::of(&left), FunctionTable::of(&right));
-                DiffAnswer::Functions(FunctionTableDiff::of(left, right, max_nodes))
-            }
-            MergeForm::Sandwich(function) => {
-                DiffAnswer::Sandwich(Box::new([left, right].map(|side| Sandwich::of(&side, &function, max_nodes))))
-            }
-            MergeForm::Flamegraph | MergeForm::Tree | MergeForm::Dot | MergeForm::Pprof => {
-                DiffAnswer::Flamegraph(Diff::new(&left, &right, max_nodes))
-            }
+        let (left, right) = futures::try_join!(read(&left, left_range), read(&right, right_range))?;
+        blocking(move || {
+            let sides = [left, right].map(|side| Side { tree: shown(side.tree, labels.as_ref()), ..side });
+            compare(sides, &form, max_nodes)
         })
         .await
+    }
+}
+
+struct Side {
+    tree: Tree,
+    /// Turns the values into means.
+    factor: Option<f64>,
+}
+
+impl Side {
+    fn view<T>(self, of: impl Fn(Tree) -> T, scale: fn(&mut T, f64)) -> T {
+        let mut view = of(self.tree);
+        if let Some(factor) = self.factor {
+            scale(&mut view, factor);
+        }
+        view
+    }
+}
+
+fn compare(sides: [Side; 2], form: &MergeForm, max_nodes: usize) -> DiffAnswer {
+    match form {
+        MergeForm::Functions => {
+            let [left, right] = sides.map(|side| side.view(|tree| FunctionTable::of(&tree), FunctionTable::scale));
+            DiffAnswer::Functions(FunctionTableDiff::of(left, right, max_nodes))
+        }
+        MergeForm::Sandwich(function) => {
+            let sandwich = |side: Side| side.view(|tree| Sandwich::of(&tree, function, max_nodes), Sandwich::scale);
+            DiffAnswer::Sandwich(Box::new(sides.map(sandwich)))
+        }
+        MergeForm::Flamegraph | MergeForm::Tree | MergeForm::Dot | MergeForm::Pprof => {
+            let [left, right] = sides.map(|side| side.view(|tree| tree, Tree::scale));
+            DiffAnswer::Flamegraph(Diff::new(&left, &right, max_nodes))
+        }
     }
 }

@@ -11,6 +11,8 @@ use flamestore_report::regressions::{BYTES, CORES};
 use flamestore_tasks::Priority;
 use serde::{Deserialize, Serialize};
 
+use crate::values::ValueRules;
+
 /// Default range of profile type queries, in milliseconds.
 const DEFAULT_TYPES_RANGE_MS: i64 = 3_600_000;
 
@@ -35,6 +37,9 @@ pub struct QueryLimits {
     pub(crate) limits_files: bool,
     #[serde(default)]
     pub(crate) aligns_series: bool,
+    /// A query-frontend of 0.7 sends none, and expects sums.
+    #[serde(default)]
+    pub values: ValueRules,
     pub version_labels: Vec<String>,
     pub(crate) own_code: Vec<String>,
     pub(crate) source_hosts: SourceHosts,

@@ -70,7 +70,26 @@ impl Session {
         for (labels, binary) in found {
             add_build(&mut report, &labels, binary, &self.limits.source_hosts);
         }
+        if self.limits.values.averages(&wanted.profile_type) {
+            let factor = Box::pin(self.mean_factor(&wanted, range, report.total)).await?;
+            scale(&mut report, factor);
+        }
         Ok(report)
+    }
+}
+
+fn scale(report: &mut LineReport, factor: f64) {
+    let mut values = vec![&mut report.total];
+    values.extend(report.unread_versions.iter_mut().map(|version| &mut version.total));
+    for build in &mut report.builds {
+        values.extend([&mut build.sums.own, &mut build.sums.total]);
+        for file in &mut build.files {
+            values.extend([&mut file.sums.own, &mut file.sums.total]);
+            values.extend(file.lines.iter_mut().flat_map(|line| [&mut line.sums.own, &mut line.sums.total]));
+        }
+    }
+    for value in values {
+        *value = (*value as f64 * factor).round() as i64;
     }
 }
 

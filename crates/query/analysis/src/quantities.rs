@@ -1,11 +1,10 @@
 //! Rates and levels: as time series, as summaries, and as weights of flame graphs.
 
 use flamestore_contract::{Answer, Merger, QuantityQuery, QuantitySteps, Query, QueryResult};
-use flamestore_flamegraph::Tree;
-use flamestore_flamegraph::TreeLabels;
 use flamestore_flamegraph::quantity::{Quantities, QuantityKind, QuantityOptions, QuantitySeries, Summary, TreePlan};
+use flamestore_flamegraph::{ProfileMerge, Tree, TreeLabels};
 use flamestore_model::labels::names::SERVICE_NAME;
-use flamestore_model::{Fault, FaultId, TimeRange};
+use flamestore_model::{Fault, FaultId, TimeRange, TreeQuery};
 use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
 
@@ -16,6 +15,7 @@ use crate::select::CheckedSelect;
 use crate::session::Session;
 use crate::stacktraces::shown;
 use crate::summaries::LONG_RANGE_NANOS;
+use crate::values::total_of;
 
 /// Maximum number of steps of a series.
 pub const MAX_STEPS: i64 = 10_000;
@@ -36,6 +36,12 @@ pub struct WeightedTree {
     /// Not truncated.
     pub tree: Tree,
     pub quantity: TreeQuantity,
+}
+
+/// A [`WeightedTree`], or the same for stacks of locations.
+pub(crate) struct WeightedMerge {
+    pub(crate) stacks: Answer<QueryResult>,
+    pub(crate) quantity: TreeQuantity,
 }
 
 /// The meaning of the values of a [`WeightedTree`].
@@ -150,9 +156,33 @@ impl Session {
         details: TreeDetails,
         groups: Option<QuantityOptions>,
     ) -> Result<WeightedTree, Fault> {
+        let WeightedMerge { stacks, quantity } = self.weighted(wanted, range, details, groups, Query::Tree).await?;
+        Ok(WeightedTree { tree: stacks.tree()?.value, quantity })
+    }
+
+    /// Like a weighted tree, with the locations that a pprof needs.
+    pub async fn weighted_profile(
+        &self,
+        wanted: &CheckedSelect,
+        range: Option<TimeRange>,
+    ) -> Result<(ProfileMerge, TreeQuantity), Fault> {
+        let merged = self.weighted(wanted, range, TreeDetails::default(), None, Query::Profile).await?;
+        Ok((merged.stacks.profile()?.value, merged.quantity))
+    }
+
+    /// `query_of` is [`Query::Tree`] or [`Query::Profile`].
+    pub(crate) async fn weighted(
+        &self,
+        wanted: &CheckedSelect,
+        range: Option<TimeRange>,
+        details: TreeDetails,
+        groups: Option<QuantityOptions>,
+        query_of: fn(TreeQuery) -> Query,
+    ) -> Result<WeightedMerge, Fault> {
         let kind = QuantityKind::of(&wanted.profile_type);
         let Some(range) = range else {
-            return Ok(WeightedTree::new(Tree::default(), kind, Summary::default(), 0.0));
+            let nothing = Answer::whole(query_of(wanted.within(None)).empty_result());
+            return Ok(WeightedMerge::new(nothing, kind, Summary::default(), 0.0));
         };
         let weights = async {
             let Some(options) = groups else {
@@ -181,18 +211,22 @@ impl Session {
         for part in &plan.parts {
             let mut query = details.of(wanted.over(part.range));
             query.select.selector.matchers.extend(part.matcher.clone());
-            queries.push(Query::Tree(query));
+            queries.push(query_of(query));
         }
-        let mut trees = self.read_all(&queries);
+        let mut results = self.read_all(&queries);
         let mut merger = Merger::new(self.max_bytes);
         for part in &plan.parts {
-            let mut tree = trees.next().await?.tree()?.value;
-            plan.weigh(part, &mut tree);
-            merger = merger.add(QueryResult::Tree(tree)).await?;
+            let mut stacks = results.next().await?.value;
+            match &mut stacks {
+                QueryResult::Tree(tree) => plan.weigh(part, tree),
+                QueryResult::Profile(profile) => plan.weigh_profile(part, profile),
+                _ => return Err(Fault::internal("a merge has a result without stacks")),
+            }
+            merger = merger.add(stacks).await?;
         }
-        let merged = merger.answer(&Query::Tree(wanted.over(range)), Answer::whole(()));
+        let merged = merger.answer(&query_of(wanted.over(range)), Answer::whole(()));
         self.note_truncation(merged.is_partial());
-        let mut weighted = WeightedTree::new(merged.tree()?.value, kind, quantities.total.summary, plan.error);
+        let mut weighted = WeightedMerge::new(merged, kind, quantities.total.summary, plan.error);
         weighted.quantity.groups = quantities.groups;
         Ok(weighted)
     }
@@ -235,14 +269,14 @@ impl Session {
     }
 }
 
-impl WeightedTree {
-    fn new(tree: Tree, kind: QuantityKind, summary: Summary, weight_error: f64) -> Self {
-        let total = tree.total();
+impl WeightedMerge {
+    fn new(stacks: Answer<QueryResult>, kind: QuantityKind, summary: Summary, weight_error: f64) -> Self {
+        let total = total_of(&stacks.value);
         let scale_to = |value: f64| if total > 0 { value / total as f64 } else { 0.0 };
         let scale = scale_to(summary.mean);
         let scale_per_instance = scale_to(summary.per_instance);
         let quantity = TreeQuantity { kind, summary, scale, scale_per_instance, weight_error, groups: Vec::new() };
-        WeightedTree { tree, quantity }
+        WeightedMerge { stacks, quantity }
     }
 }
 

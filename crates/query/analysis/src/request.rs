@@ -6,6 +6,7 @@ use flamestore_flamegraph::Flamegraph;
 use flamestore_flamegraph::heatmap::Heatmap;
 use flamestore_flamegraph::quantity::Quantities;
 use flamestore_flamegraph::series::Series;
+use flamestore_model::marks::Marks;
 use flamestore_model::short_types::ChosenType;
 use flamestore_model::{Fault, LabelQuery, LabelSet, QueryCost, TimeRange};
 use flamestore_report::Report;
@@ -38,13 +39,14 @@ use crate::regressions::{
     ScreenRequest,
 };
 use crate::select::CheckedSelect;
-use crate::series::{SeriesRequest, TimelineRequest};
+use crate::series::{FUNCTION, SeriesRequest, TimelineRequest};
 use crate::session::Session;
 use crate::spans::SpansRequest;
-use crate::stacktraces::{MergeAnswer, MergeForm, MergeRequest, PprofRequest, WeightedRequest};
+use crate::stacktraces::{MarkedRequest, MergeAnswer, MergeForm, MergeRequest, PprofRequest, WeightedRequest};
 use crate::summaries::page::Page;
 use crate::totals::{TotalsRequest, WindowTotals};
 use crate::types::TypesRequest;
+use crate::values::RatePoints;
 
 /// A request with the type of its response.
 pub trait QuerierRequest: Into<AnyRequest> + Send {
@@ -100,6 +102,7 @@ requests! {
     Expired(ExpiredRequest) -> () = expired;
     Types(TypesRequest) -> ChosenType = types;
     Stacks(MergeRequest) -> MergeAnswer = stacks;
+    MarkedStacks(MarkedRequest) -> (MergeAnswer, Marks) = marked_stacks;
     WeightedStacks(WeightedRequest) -> (MergeAnswer, TreeQuantity) = weighted_stacks;
     WeightedTree(WeightedTreeRequest) -> WeightedTree = weighted_tree;
     Pprof(PprofRequest) -> Bytes = pprof;
@@ -132,6 +135,7 @@ impl AnyRequest {
         let checked = |start_ms, end_ms| limits.checked(start_ms, end_ms).ok().flatten();
         let merges = match self {
             AnyRequest::Stacks(merge) => vec![&mut **merge],
+            AnyRequest::MarkedStacks(request) => vec![&mut request.0],
             AnyRequest::WeightedStacks(request) => vec![&mut request.0],
             AnyRequest::Pprof(request) => vec![&mut request.0],
             AnyRequest::Diff(request) => vec![&mut request.left, &mut request.right],
@@ -166,6 +170,29 @@ impl AnyRequest {
                 range: without_end(limits.readable(it.request.from_ms, it.request.until_ms)?),
             }),
             _ => None,
+        }
+    }
+
+    /// Whether a querier of 0.7 would refuse the request, or answer it by other rules.
+    pub fn needs_current_querier(&self, limits: &QueryLimits) -> bool {
+        let values = limits.values;
+        // The type of a word is known only when the request runs.
+        let may_average = |wanted: &CheckedSelect| {
+            values.averages_gauges && (wanted.word.is_some() || wanted.profile_type.is_gauge())
+        };
+        match self {
+            AnyRequest::MarkedStacks(_) => true,
+            AnyRequest::Stacks(merge) => may_average(&merge.wanted),
+            AnyRequest::Pprof(request) => may_average(&request.0.wanted),
+            AnyRequest::Diff(request) => may_average(&request.left.wanted) || may_average(&request.right.wanted),
+            AnyRequest::Lines(request) => may_average(&request.wanted),
+            AnyRequest::Timeline(request) => may_average(&request.merge.wanted),
+            AnyRequest::Series(request) => {
+                may_average(&request.wanted)
+                    || values.rate_points != RatePoints::Sums
+                    || request.options.group_by.iter().any(|name| name == FUNCTION)
+            }
+            _ => false,
         }
     }
 

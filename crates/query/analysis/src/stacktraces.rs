@@ -9,6 +9,7 @@ use flamestore_flamegraph::{
     Flamegraph, FunctionTable, GoPgo, ListedOrigin, PprofMeta, ProfileMerge, Sandwich, Tree, TreeLabels,
 };
 use flamestore_model::frame::{OwnCode, may_be_label};
+use flamestore_model::marks::Marks;
 use flamestore_model::{Fault, FaultId, TimeRange, TreeQuery};
 use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
@@ -18,6 +19,7 @@ use crate::origins::TreeDetails;
 use crate::quantities::{TreeQuantity, WeightedTree};
 use crate::select::CheckedSelect;
 use crate::session::Session;
+use crate::values::Merged;
 
 /// Default number of nodes in a DOT graph.
 pub const DEFAULT_DOT_NODES: usize = 100;
@@ -54,6 +56,34 @@ pub enum MergeAnswer {
     Pprof(Bytes),
 }
 
+impl MergeAnswer {
+    /// Multiplies the values by a factor, and rounds each on its own. Encoded formats must be scaled before they are encoded.
+    pub fn scale(&mut self, factor: f64) {
+        let scale_origins = |origins: &mut Vec<ListedOrigin>| {
+            origins.iter_mut().for_each(|origin| origin.total = (origin.total as f64 * factor).round() as i64);
+        };
+        match self {
+            MergeAnswer::Flamegraph(graph) => graph.scale(factor),
+            MergeAnswer::FlamegraphAndFunctions(graph, table) => {
+                graph.scale(factor);
+                table.scale(factor);
+            }
+            MergeAnswer::WithOrigins(graph, table, origins) => {
+                graph.scale(factor);
+                table.scale(factor);
+                scale_origins(origins);
+            }
+            MergeAnswer::Functions(table) => table.scale(factor),
+            MergeAnswer::Sandwich(sandwich) => sandwich.scale(factor),
+            MergeAnswer::SandwichWithOrigins(sandwich, origins) => {
+                sandwich.scale(factor);
+                scale_origins(origins);
+            }
+            MergeAnswer::Tree(_) | MergeAnswer::Dot(_) | MergeAnswer::Pprof(_) => {}
+        }
+    }
+}
+
 /// A request for merged stacks, not validated yet.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct MergeRequest {
@@ -78,6 +108,10 @@ pub struct MergeRequest {
 /// Asks for merged stacks in which each profile is weighted by the time that it stands for.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct WeightedRequest(pub MergeRequest);
+
+/// Also asks for the caveats of the mean of a gauge.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct MarkedRequest(pub MergeRequest);
 
 /// Asks for a pprof that is truncated only if the request has a limit.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -141,32 +175,37 @@ impl Session {
     /// Handles `SelectMergeStacktraces`: validates the request, merges the stacks of all readers, truncates the result,
     /// and converts it to the requested format.
     pub async fn stacks(&self, request: MergeRequest) -> Result<MergeAnswer, Fault> {
+        Ok(self.marked_stacks(MarkedRequest(request)).await?.0)
+    }
+
+    pub(crate) async fn marked_stacks(
+        &self,
+        MarkedRequest(request): MarkedRequest,
+    ) -> Result<(MergeAnswer, Marks), Fault> {
         let max_nodes = self.limits.max_nodes(request.max_nodes)?;
         let table_rows = request.table_rows(&self.limits)?;
         let range = request.range(&self.limits)?;
-        match &request.form {
-            MergeForm::Flamegraph | MergeForm::Tree | MergeForm::Functions | MergeForm::Sandwich(_) => {
-                let query = request.details().of(request.wanted.within(range));
-                let tree = self.merge(query, Query::Tree).await?.tree()?.value;
-                let limits = self.limits.clone();
-                blocking(move || answer(tree, &request, &limits, max_nodes, table_rows)).await
-            }
-            MergeForm::Dot => {
-                let nodes = request.max_nodes.map_or(DEFAULT_DOT_NODES, |_| max_nodes);
-                let (profile, meta) = (self.profile(&request.wanted, range).await?, pprof_meta(&request, range));
-                blocking(move || MergeAnswer::Dot((!profile.is_empty()).then(|| profile.dot(&meta, nodes)))).await
-            }
-            MergeForm::Pprof => {
-                let (mut profile, meta) = (self.profile(&request.wanted, range).await?, pprof_meta(&request, range));
-                blocking(move || {
-                    if request.max_nodes.is_some_and(|n| n != 0) {
-                        profile.truncate(max_nodes);
-                    }
-                    encode_for_message(profile, meta).map(MergeAnswer::Pprof)
-                })
-                .await?
-            }
+        if matches!(request.form, MergeForm::Dot | MergeForm::Pprof) {
+            let profile = self.client_profile(&request, range).await?;
+            let answer = blocking(move || answer_of_profile(profile, &request, range, max_nodes)).await??;
+            return Ok((answer, Marks::default()));
         }
+        let Merged { stacks, factor, marks } =
+            self.client_merge(&request.wanted, range, request.details(), Query::Tree).await?;
+        let mut tree = stacks.tree()?.value;
+        let limits = self.limits.clone();
+        blocking(move || {
+            // The rounding errors of stacks would add up in a table, so only the encoded tree is scaled first.
+            if let (Some(factor), MergeForm::Tree) = (factor, &request.form) {
+                tree.scale(factor);
+            }
+            let mut answer = answer(tree, &request, &limits, max_nodes, table_rows);
+            if let Some(factor) = factor {
+                answer.scale(factor);
+            }
+            (answer, marks)
+        })
+        .await
     }
 
     pub(crate) async fn weighted_stacks(
@@ -198,7 +237,8 @@ impl Session {
             asked if self.limits.limits_files => self.limits.max_nodes(asked)?,
             asked => asked.and_then(|n| usize::try_from(n).ok()).unwrap_or(0),
         };
-        let (mut profile, meta) = (self.profile(&request.wanted, range).await?, pprof_meta(request, range));
+        let mut profile = self.client_profile(request, range).await?;
+        let meta = pprof_meta(request, range);
         blocking(move || {
             profile.truncate(max_nodes);
             (profile, meta)
@@ -212,7 +252,9 @@ impl Session {
             None | Some(0) if !self.limits.limits_files => 0,
             asked => self.limits.max_nodes(asked)?,
         };
-        let mut tree = self.tree(request.wanted.within(request.range(&self.limits)?)).await?;
+        let range = request.range(&self.limits)?;
+        let merged = self.client_merge(&request.wanted, range, TreeDetails::default(), Query::Tree).await?;
+        let mut tree = merged.into_tree().await?;
         blocking(move || {
             tree.truncate(max_nodes);
             tree
@@ -220,7 +262,11 @@ impl Session {
         .await
     }
 
-    /// Merges all matching samples without truncation.
+    async fn client_profile(&self, request: &MergeRequest, range: Option<TimeRange>) -> Result<ProfileMerge, Fault> {
+        self.client_merge(&request.wanted, range, TreeDetails::default(), Query::Profile).await?.into_profile().await
+    }
+
+    /// Adds up all matching samples without truncation, also those of a gauge.
     pub(crate) async fn tree(&self, query: TreeQuery) -> Result<Tree, Fault> {
         Ok(self.merge(query, Query::Tree).await?.tree()?.value)
     }
@@ -233,10 +279,32 @@ impl Session {
         Ok(self.merge(wanted.within(range), Query::Profile).await?.profile()?.value)
     }
 
-    async fn merge(&self, query: TreeQuery, kind: fn(TreeQuery) -> Query) -> Result<Answer<QueryResult>, Fault> {
+    pub(crate) async fn merge(
+        &self,
+        query: TreeQuery,
+        kind: fn(TreeQuery) -> Query,
+    ) -> Result<Answer<QueryResult>, Fault> {
         let read = |select| self.read(kind(TreeQuery { select, ..query.clone() }));
         self.with_overlapping(query.select.clone(), read).await
     }
+}
+
+/// Makes the formats that need locations.
+fn answer_of_profile(
+    mut profile: ProfileMerge,
+    request: &MergeRequest,
+    range: Option<TimeRange>,
+    max_nodes: usize,
+) -> Result<MergeAnswer, Fault> {
+    let meta = pprof_meta(request, range);
+    if request.form == MergeForm::Dot {
+        let nodes = request.max_nodes.map_or(DEFAULT_DOT_NODES, |_| max_nodes);
+        return Ok(MergeAnswer::Dot((!profile.is_empty()).then(|| profile.dot(&meta, nodes))));
+    }
+    if request.max_nodes.is_some_and(|n| n != 0) {
+        profile.truncate(max_nodes);
+    }
+    encode_for_message(profile, meta).map(MergeAnswer::Pprof)
 }
 
 /// Takes a tree with its stored names. The answer has no origins if some names lack theirs, because their symbols
@@ -323,10 +391,11 @@ fn encode_for_message(profile: ProfileMerge, meta: PprofMeta) -> Result<Bytes, F
     Ok(out.into())
 }
 
-fn pprof_meta(request: &MergeRequest, range: Option<TimeRange>) -> PprofMeta {
+pub(crate) fn pprof_meta(request: &MergeRequest, range: Option<TimeRange>) -> PprofMeta {
     PprofMeta {
         profile_type: request.wanted.profile_type.clone(),
         end_nanos: range.map_or(0, |r| r.to_nanos),
         go_pgo: request.go_pgo,
+        ..PprofMeta::default()
     }
 }

@@ -12,11 +12,8 @@ datasources:
     basicAuthUser: grafana
     secureJsonData:
       basicAuthPassword: ${FLAMESTORE_TOKEN}
-      httpHeaderValue1: grafana
     jsonData:
       minStep: 15s
-      # Asks for gauges, such as memory in use, as means over time.
-      httpHeaderName1: X-Flamestore-Client
   - name: Prometheus
     uid: prometheus
     type: prometheus

@@ -160,14 +160,12 @@ data:
       basicAuthUser: grafana
       jsonData:
         httpHeaderName1: X-Scope-OrgID
-        httpHeaderName2: X-Flamestore-Client
         minStep: 15s
         tlsAuthWithCACert: true
       name: Flamestore
       secureJsonData:
         basicAuthPassword: $FLAMESTORE_TOKEN
         httpHeaderValue1: team-a
-        httpHeaderValue2: grafana
         tlsCACert: $FLAMESTORE_CA
       type: grafana-pyroscope-datasource
       uid: flamestore

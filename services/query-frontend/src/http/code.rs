@@ -19,9 +19,10 @@ use http::Method;
 use serde::Deserialize;
 use serde_json::value::RawValue;
 
-use super::compare::{MAX_BODY_BYTES, selection};
+use super::compare::{MAX_BODY_BYTES, selection_message};
 use super::{Parameters, json, refused};
 use crate::frontend::Frontend;
+use crate::grpc::{aggregating, merge_request};
 use crate::text_query::single_selection;
 
 const FUNCTION: &str = "function";
@@ -98,11 +99,16 @@ impl CodeRequest {
         let parse = move || {
             let body: Body<'_> = serde_json::from_slice(&body)
                 .map_err(|e| Fault::invalid(format!("the body must be a JSON object with selection: {e}")))?;
-            let merge = selection(body.selection).map_err(|fault| fault.at("selection"))?;
-            Ok::<_, Fault>((merge, body.function.filter(|name| !name.is_empty()), body.only_largest))
+            let message = selection_message(body.selection).map_err(|fault| fault.at("selection"))?;
+            let merge = merge_request(&message).map_err(|fault| fault.at("selection"))?;
+            Ok(CodeRequest {
+                range: merge.range(&caller.limits)?.map(without_end),
+                caller: aggregating(caller, message.aggregation),
+                wanted: merge.wanted,
+                function: body.function.filter(|name| !name.is_empty()),
+                only_largest: body.only_largest,
+            })
         };
-        let (merge, function, only_largest) = blocking(parse).await??;
-        let range = merge.range(&caller.limits)?.map(without_end);
-        Ok(CodeRequest { caller, wanted: merge.wanted, range, function, only_largest })
+        blocking(parse).await?
     }
 }

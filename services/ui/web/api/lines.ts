@@ -1,4 +1,4 @@
-/** `api/v1/lines`: the cost of one function by source line. All values are sums of the stored values. */
+/** `api/v1/lines`: the cost of one function by source line. The values are sums, or the means of a gauge. */
 
 import type { Build, LineReport, SourceFile, SourceLine } from './answers';
 

@@ -32,6 +32,9 @@ section! {
         /// 0 = unlimited.
         max_query_bytes: usize = "268435456", ours("querier.max_query_bytes", "querier.max-query-bytes"),
             zero_is_unlimited;
+        /// Pyroscope's calls and recording rules add up the snapshots of gauges such as the live heap, as Pyroscope does.
+        /// Otherwise they return the mean. Query-frontends read this setting.
+        sum_gauges: bool = "false", ours("querier.sum_gauges", "querier.sum-gauges");
     }
 }
 

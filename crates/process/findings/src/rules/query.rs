@@ -3,8 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use flamestore_analysis::Caller;
+use flamestore_analysis::quantities::QuantitiesRequest;
 use flamestore_analysis::select::CheckedSelect;
-use flamestore_analysis::totals::{GroupValues, TotalsRequest, WindowTotals};
+use flamestore_analysis::totals::{GroupValues, TotalsRequest};
+use flamestore_flamegraph::quantity::{QuantityOptions, QuantitySeries};
 use flamestore_limits::recording_rule::RecordingRule;
 use flamestore_model::labels::names;
 use flamestore_model::{
@@ -17,6 +19,9 @@ use super::windows::Windows;
 const METRIC_LABEL: &str = "__name__";
 /// This label keeps the series of rules with the same metric name apart.
 const RULE_LABEL: &str = "profiles_rule_id";
+
+/// The value of each group in a window. `None` if it has too many groups.
+pub(super) type WindowValues = Option<BTreeMap<GroupValues, f64>>;
 
 /// A validated rule.
 pub(super) struct RuleQuery {
@@ -54,8 +59,8 @@ impl RuleQuery {
     }
 
     /// Returns the labels and the value of each series.
-    pub(super) fn samples<'a>(&'a self, sums: &'a BTreeMap<GroupValues, i128>) -> Samples<'a> {
-        Box::new(sums.iter().map(|(group, sum)| (self.labels(group), *sum as f64)))
+    pub(super) fn samples<'a>(&'a self, values: &'a BTreeMap<GroupValues, f64>) -> Samples<'a> {
+        Box::new(values.iter().map(|(group, value)| (self.labels(group), *value)))
     }
 
     /// Returns the labels of a series as remote write requires them: sorted, unique and not empty.
@@ -70,7 +75,7 @@ impl RuleQuery {
         self.group_by.iter().map(|name| (name.clone(), self.fixed.get(name).cloned().unwrap_or_default())).collect()
     }
 
-    /// Returns the sums of each window. One with more than `max_series` has none.
+    /// Returns the sums of each window, or the means of a gauge. A window with more than `max_series` has none.
     ///
     /// # Errors
     /// `PartialResult` if profiles may be missing, and the errors of queries.
@@ -79,7 +84,19 @@ impl RuleQuery {
         caller: &Caller,
         windows: &Windows,
         max_series: u64,
-    ) -> Result<Vec<WindowTotals>, Fault> {
+    ) -> Result<Vec<WindowValues>, Fault> {
+        let values = if caller.limits.values.averages(&self.wanted.profile_type) {
+            self.means(caller, windows, max_series).await?
+        } else {
+            self.sums(caller, windows, max_series).await?
+        };
+        match caller.report.completeness() {
+            missing if missing.lacks_data() => Err(Fault::of(FaultId::PartialResult, format!("cannot read {missing}"))),
+            _ => Ok(values),
+        }
+    }
+
+    async fn sums(&self, caller: &Caller, windows: &Windows, max_series: u64) -> Result<Vec<WindowValues>, Fault> {
         // With `timed`, a profile without the function counts as 0.
         let profiles = TreeQuery { timed: !self.wanted.stacks.wants_all(), ..self.wanted.over(windows.range()) };
         let request = TotalsRequest {
@@ -88,11 +105,37 @@ impl RuleQuery {
             ends_nanos: windows.ends_nanos(),
             max_groups: max_series,
         };
-        let sums = caller.run(request).await?;
-        match caller.report.completeness() {
-            missing if missing.lacks_data() => Err(Fault::of(FaultId::PartialResult, format!("cannot read {missing}"))),
-            _ => Ok(sums),
+        let as_floats = |sums: BTreeMap<GroupValues, i128>| sums.into_iter().map(|(group, sum)| (group, sum as f64));
+        let windows = caller.run(request).await?;
+        Ok(windows.into_iter().map(|sums| sums.map(|sums| as_floats(sums).collect())).collect())
+    }
+
+    async fn means(&self, caller: &Caller, windows: &Windows, max_series: u64) -> Result<Vec<WindowValues>, Fault> {
+        let limit = usize::try_from(max_series).unwrap_or(usize::MAX);
+        let mut all = Vec::new();
+        let mut start_ms = windows.start_ms;
+        for &end_ms in &windows.ends_ms {
+            let options = QuantityOptions { group_by: self.group_by.clone(), limit, ..QuantityOptions::default() };
+            let request = QuantitiesRequest { wanted: self.wanted.clone(), start_ms, end_ms, options };
+            let found = caller.run(request).await?;
+            let groups = if self.group_by.is_empty() { vec![found.total] } else { found.groups };
+            all.push(found.rest.is_none().then(|| self.means_of(&groups)));
+            start_ms = end_ms;
         }
+        Ok(all)
+    }
+
+    fn means_of(&self, all: &[QuantitySeries]) -> BTreeMap<GroupValues, f64> {
+        let names = self.groups();
+        let mut means = BTreeMap::new();
+        for series in all.iter().filter(|series| series.summary.covered_seconds > 0.0) {
+            let value_of = |(name, absent): &(String, String)| {
+                let label = series.labels.iter().find(|(known, _)| known == name);
+                label.map_or(absent, |(_, value)| value).clone()
+            };
+            *means.entry(names.iter().map(value_of).collect()).or_default() += series.summary.mean;
+        }
+        means
     }
 }
 

@@ -171,15 +171,15 @@ impl Recorder {
         let query = RuleQuery::new(rule).map_err(|fault| (Failure::InvalidRule, fault))?;
         let caller = Caller::in_background(self.queriers.clone(), tenant);
         let max_series = self.context.overrides.of(tenant).max_recording_rule_series;
-        let sums = query.evaluate(&caller, &windows, max_series).await.map_err(|fault| match fault.id {
+        let values = query.evaluate(&caller, &windows, max_series).await.map_err(|fault| match fault.id {
             FaultId::PartialResult => (Failure::Partial, fault),
             _ => (Failure::Query, fault),
         })?;
-        for (end_ms, sums) in windows.ends_ms.into_iter().zip(sums) {
-            if let Some(sums) = sums {
+        for (end_ms, values) in windows.ends_ms.into_iter().zip(values) {
+            if let Some(values) = values {
                 match self
                     .writer
-                    .write(tenant, end_ms, query.samples(&sums))
+                    .write(tenant, end_ms, query.samples(&values))
                     .await
                     .map_err(|f| (Failure::RemoteWrite, f))?
                 {

@@ -2,15 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use flamestore_model::Note;
 use flamestore_model::senders::{MarkFinder, Timing};
+use flamestore_model::{Labels, Note};
 
 use super::extent::NanosRange;
 use super::fold::FoldOptions;
 use super::presence::Presence;
 use super::readings::{self, Reading};
 use super::rows::{HeldSeries, InstanceRows, Profile, Row};
-use crate::group::{LabelList, key_of};
+use crate::group::{LabelList, common, key_of};
 
 /// Takes the place of an index.
 const NONE: u32 = u32::MAX;
@@ -111,6 +111,12 @@ impl<'a> Instance<'a> {
     pub(crate) fn has_row(&self, series: &HeldSeries, part: Part) -> bool {
         let Reading { time, profile, .. } = self.readings[part.reading as usize];
         self.rows.at_time(series, time).any(|row| row.profile == profile)
+    }
+
+    /// Returns the labels that all series with the profile of a part have.
+    pub(super) fn labels_of(&self, part: Part) -> Option<Labels> {
+        let with_row = self.series().filter(|series| self.has_row(series, part));
+        with_row.map(|series| series.labels.clone()).reduce(|a, b| common(&a, &b))
     }
 
     /// Divides the series by some labels. Without a list, each series is a group of its own.

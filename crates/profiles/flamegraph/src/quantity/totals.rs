@@ -1,5 +1,6 @@
 //! The integrals of one group over the steps of a range, and the means that follow from them.
 
+use flamestore_model::ProfileId;
 use flamestore_model::marks::Marks;
 use flamestore_model::time::MILLISECOND_NANOS;
 use serde::{Deserialize, Serialize};
@@ -8,7 +9,7 @@ use super::extent::{NanosRange, Steps, cover, unite};
 use super::instance::{Instance, Part};
 use super::placement::Placement;
 use super::presence::Presence;
-use super::{QuantityKind, QuantityPoint, QuantitySeries, StepExemplar, Summary, is_short_run};
+use super::{QuantityKind, QuantityOptions, QuantityPoint, QuantitySeries, StepExemplar, Summary, is_short_run};
 use crate::summary::LoadRow;
 
 /// The integrals of one step.
@@ -42,6 +43,9 @@ pub(super) struct Totals {
     cells: Vec<Cell>,
     /// The exemplar of each step with its amount. Empty if none are requested.
     exemplars: Vec<Option<(f64, StepExemplar)>>,
+    /// Only the process that adds the instances needs it.
+    #[serde(skip)]
+    wants_exemplar_labels: bool,
     /// The time in which any instance ran.
     covered: Vec<NanosRange>,
     /// The part of the amounts that was not measured.
@@ -54,13 +58,14 @@ pub(super) struct Totals {
 }
 
 impl Totals {
-    pub(super) fn new(steps: Steps, exemplars: bool) -> Self {
-        let exemplars = if exemplars { vec![None; steps.count()] } else { Vec::new() };
+    pub(super) fn new(steps: Steps, options: &QuantityOptions) -> Self {
+        let exemplars = if options.exemplars { vec![None; steps.count()] } else { Vec::new() };
         let cells = vec![Cell::default(); steps.count()];
         Totals {
             steps,
             cells,
             exemplars,
+            wants_exemplar_labels: options.exemplar_labels,
             covered: Vec::new(),
             estimated: 0.0,
             sum: 0.0,
@@ -117,18 +122,27 @@ impl Totals {
         self.cells[step].amount += amount;
         self.estimated += amount * (1.0 - reading.measured_share);
         self.marks |= reading.marks;
-        if self.exemplars.get(step).is_some_and(|best| best.is_none_or(|(most, _)| amount >= most)) {
-            let profile_id = instance.profile_of(part).id;
-            let time_ms = reading.time.div_euclid(MILLISECOND_NANOS);
-            self.offer_exemplar(step, amount, StepExemplar { profile_id, time_ms, total: part.total });
+        if !self.exemplars.is_empty() && self.is_new_exemplar(step, amount, instance.profile_of(part).id) {
+            self.exemplars[step] = Some((amount, self.exemplar_of(instance, part)));
         }
     }
 
-    fn offer_exemplar(&mut self, step: usize, amount: f64, profile: StepExemplar) {
-        if let Some(best) = self.exemplars.get_mut(step)
-            && best.is_none_or(|(most, known)| (amount, known.profile_id) > (most, profile.profile_id))
-        {
-            *best = Some((amount, profile));
+    fn is_new_exemplar(&self, step: usize, amount: f64, id: ProfileId) -> bool {
+        match self.exemplars.get(step) {
+            Some(Some((most, known))) => (amount, known.profile_id) > (*most, id),
+            Some(None) => true,
+            None => false,
+        }
+    }
+
+    fn exemplar_of(&self, instance: &Instance<'_>, part: Part) -> StepExemplar {
+        let reading = &instance.readings[part.reading as usize];
+        StepExemplar {
+            profile_id: instance.profile_of(part).id,
+            time_ms: reading.time.div_euclid(MILLISECOND_NANOS),
+            total: part.total,
+            value: Some(part.total as f64 * reading.factor),
+            labels: if self.wants_exemplar_labels { instance.labels_of(part) } else { None },
         }
     }
 
@@ -179,8 +193,12 @@ impl Totals {
             cell.alive += other.alive;
             cell.profiled += other.profiled;
         }
-        for (step, (amount, profile)) in other.exemplars.iter().enumerate().filter_map(|(at, it)| Some((at, (*it)?))) {
-            self.offer_exemplar(step, amount, profile);
+        for (step, exemplar) in other.exemplars.iter().enumerate() {
+            if let Some((amount, profile)) = exemplar
+                && self.is_new_exemplar(step, *amount, profile.profile_id)
+            {
+                self.exemplars[step].clone_from(exemplar);
+            }
         }
         other.covered.iter().for_each(|extent| cover(&mut self.covered, *extent));
         self.estimated += other.estimated;
@@ -251,8 +269,9 @@ impl Totals {
             time_ms: self.steps.start_of(step).div_euclid(MILLISECOND_NANOS),
             value: ratio(cell.amount, covered[step]),
             instances: ratio(cell.profiled, covered[step]),
+            seconds: covered[step],
             annotations: Vec::new(),
-            exemplar: self.exemplars.get(step).copied().flatten().map(|(_, exemplar)| exemplar),
+            exemplar: self.exemplars.get(step).cloned().flatten().map(|(_, exemplar)| exemplar),
         };
         self.cells.iter().enumerate().filter(|(step, _)| covered[*step] > 0.0).map(point).collect()
     }

@@ -318,7 +318,7 @@ fn the_exemplar_of_a_step_contributes_most_to_it() {
     store.pod("a", [15], 15, 150);
     let options = QuantityOptions { step_ms: Some(8000), exemplars: true, ..QuantityOptions::default() };
     let total = store.sum(QuantityKind::Rate, &[0, 30_000], options).finish().total;
-    let totals: Vec<i64> = total.points.iter().map(|point| point.exemplar.unwrap().total).collect();
+    let totals: Vec<i64> = total.points.iter().map(|point| point.exemplar.as_ref().unwrap().total).collect();
     assert_eq!(totals, [15, 150, 150, 150]);
 }
 

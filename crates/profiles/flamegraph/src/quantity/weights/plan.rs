@@ -7,6 +7,7 @@ use flamestore_model::time::HOUR_NANOS;
 use flamestore_model::{Labels, Matcher, TimeRange};
 
 use super::{Entry, SAME_WEIGHT, SeriesWeights, Weights};
+use crate::profile_merge::ProfileMerge;
 use crate::quantity::Summary;
 use crate::quantity::totals::ratio;
 use crate::tree::Tree;
@@ -52,9 +53,18 @@ impl TreePlan {
 
     /// Applies the weight of a part to its merge. The only part keeps its values.
     pub fn weigh(&self, part: &TreePart, tree: &mut Tree) {
+        self.weigh_values(part, &mut tree.self_values);
+    }
+
+    /// Like [`TreePlan::weigh`].
+    pub fn weigh_profile(&self, part: &TreePart, profile: &mut ProfileMerge) {
+        self.weigh_values(part, &mut profile.values);
+    }
+
+    fn weigh_values(&self, part: &TreePart, values: &mut [i64]) {
         if self.parts.len() > 1 {
             let factor = part.weight * WEIGHTED_TOTAL / self.amount;
-            tree.self_values.iter_mut().for_each(|value| *value = (*value as f64 * factor).round() as i64);
+            values.iter_mut().for_each(|value| *value = (*value as f64 * factor).round() as i64);
         }
     }
 }

@@ -1,0 +1,139 @@
+//! Decides what the values of Pyroscope's calls mean, and merges stacks accordingly.
+//!
+//! The sum of the snapshots of a gauge grows with the range, so clients get their mean. Every merge for a client passes
+//! [`Session::client_merge`], and `series/means.rs` does the same for time series.
+
+use flamestore_contract::{Answer, Query, QueryResult};
+use flamestore_flamegraph::quantity::QuantityOptions;
+use flamestore_flamegraph::{ProfileMerge, Tree};
+use flamestore_model::marks::Marks;
+use flamestore_model::{Fault, ProfileType, Select, SeriesPoints, TimeRange, TreeQuery};
+use flamestore_tasks::blocking;
+use serde::{Deserialize, Serialize};
+
+use crate::origins::TreeDetails;
+use crate::quantities::{WeightedMerge, finished, quantity_query};
+use crate::select::CheckedSelect;
+use crate::session::Session;
+
+/// The rules for the answers to one client. The default gives the sums of Pyroscope.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ValueRules {
+    pub averages_gauges: bool,
+    pub rate_points: RatePoints,
+    /// The client divides each point of a series by the step, so a mean is multiplied by it.
+    pub divides_by_step: bool,
+}
+
+/// The value of a point in the series of a rate.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum RatePoints {
+    /// The sum of the profiles whose time is in the step.
+    #[default]
+    Sums,
+    /// As `Sums`, but short steps get their share of each profile that overlaps them.
+    Amounts,
+    /// The rate of the web UI.
+    Means,
+}
+
+impl ValueRules {
+    pub fn averages(self, profile_type: &ProfileType) -> bool {
+        self.averages_gauges && profile_type.is_gauge()
+    }
+}
+
+/// Merged stacks, before their values are rounded to those of the answer.
+pub(crate) struct Merged {
+    pub(crate) stacks: Answer<QueryResult>,
+    /// Turns the values into means. `None` for sums.
+    pub(crate) factor: Option<f64>,
+    /// The caveats of a mean.
+    pub(crate) marks: Marks,
+}
+
+impl Merged {
+    pub(crate) async fn into_tree(self) -> Result<Tree, Fault> {
+        scaled(self.stacks.tree()?.value, self.factor, Tree::scale).await
+    }
+
+    pub(crate) async fn into_profile(self) -> Result<ProfileMerge, Fault> {
+        scaled(self.stacks.profile()?.value, self.factor, ProfileMerge::scale).await
+    }
+}
+
+async fn scaled<T: Send + 'static>(mut stacks: T, factor: Option<f64>, scale: fn(&mut T, f64)) -> Result<T, Fault> {
+    let Some(factor) = factor else { return Ok(stacks) };
+    blocking(move || {
+        scale(&mut stacks, factor);
+        stacks
+    })
+    .await
+}
+
+impl Session {
+    /// Merges stacks by the rules of the client. `kind` is [`Query::Tree`] or [`Query::Profile`].
+    pub(crate) async fn client_merge(
+        &self,
+        wanted: &CheckedSelect,
+        range: Option<TimeRange>,
+        details: TreeDetails,
+        kind: fn(TreeQuery) -> Query,
+    ) -> Result<Merged, Fault> {
+        if self.limits.values.averages(&wanted.profile_type) {
+            return Box::pin(self.mean_merge(wanted, range, details, kind)).await;
+        }
+        let stacks = self.merge(details.of(wanted.within(range)), kind).await?;
+        Ok(Merged { stacks, factor: None, marks: Marks::default() })
+    }
+
+    /// Takes the mean over time. Ids select single snapshots, and a range can have the time of a snapshot but nothing of the
+    /// interval for which it holds. These get the mean of their snapshots.
+    pub(crate) async fn mean_merge(
+        &self,
+        wanted: &CheckedSelect,
+        range: Option<TimeRange>,
+        details: TreeDetails,
+        kind: fn(TreeQuery) -> Query,
+    ) -> Result<Merged, Fault> {
+        if !wanted.has_ids() {
+            let WeightedMerge { stacks, quantity } = self.weighted(wanted, range, details, None, kind).await?;
+            if quantity.summary.covered_seconds > 0.0 {
+                return Ok(Merged { stacks, factor: Some(quantity.scale), marks: quantity.summary.marks });
+            }
+        }
+        let query = wanted.within(range);
+        let select = Select { range: self.overlapping_range(&query.select).await?, ..query.select.clone() };
+        let stacks = self.read(kind(details.of(TreeQuery { select: select.clone(), ..query }))).await?;
+        let snapshots = if total_of(&stacks.value) == 0 { 1 } else { self.most_snapshots(select).await? };
+        Ok(Merged { stacks, factor: Some(1.0 / snapshots as f64), marks: Marks::default() })
+    }
+
+    /// Returns the factor that turns the plain `sum` of a gauge into its mean, for answers that cannot weight its snapshots.
+    pub(crate) async fn mean_factor(&self, wanted: &CheckedSelect, range: TimeRange, sum: i64) -> Result<f64, Fault> {
+        if !wanted.has_ids() {
+            let query = quantity_query(wanted, range, Some(range), QuantityOptions::default());
+            let summary = finished(self.read(Query::Quantities(query)).await?).await?.total.summary;
+            if summary.covered_seconds > 0.0 {
+                return Ok(summary.mean / sum.max(1) as f64);
+            }
+        }
+        Ok(1.0 / self.most_snapshots(wanted.over(range).select).await? as f64)
+    }
+
+    /// Returns the largest number of selected snapshots in one series, and at least 1. Those of different processes add up.
+    async fn most_snapshots(&self, select: Select) -> Result<usize, Fault> {
+        let series = self.read(Query::Points(TreeQuery::whole(select))).await?.points()?.value;
+        let snapshots = |series: &SeriesPoints| series.points.iter().filter(|point| point.total != 0).count();
+        Ok(series.iter().map(snapshots).fold(1, usize::max))
+    }
+}
+
+/// Returns the total of merged stacks.
+pub(crate) fn total_of(stacks: &QueryResult) -> i64 {
+    match stacks {
+        QueryResult::Tree(tree) => tree.total(),
+        QueryResult::Profile(profile) => profile.total(),
+        _ => 0,
+    }
+}
