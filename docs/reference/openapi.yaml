@@ -26,8 +26,8 @@ info:
     | `X-Flamestore-Missing` | what is missing, for people, such as `a block; ingester NAME`. After eight names, it has the number of the others |
     | `X-Flamestore-Missing-Kinds` | the kinds of these, for programs, such as `block, process` |
 
-    Flame graphs, series and pprof messages that lack data also have a mark in their body (api-extensions.md), unless
-    `Accept` has the parameter `reads-partial-headers=true`.
+    A response that lacks data also has a mark in its body, or gets 503 if its format cannot show one (api-extensions.md),
+    unless `Accept` has the parameter `reads-partial-headers=true`.
 
     `X-Flamestore-Query-Stats` has these counts:
 
@@ -154,10 +154,31 @@ paths:
         - { $ref: "#/components/parameters/until" }
         - { $ref: "#/components/parameters/maxNodes" }
         - { $ref: "#/components/parameters/format" }
+        - { $ref: "#/components/parameters/aggregation" }
       responses:
         "200":
           description: The flame graph as JSON or as a page, a call graph in DOT, collapsed stacks, a gzipped pprof, or all samples as an Arrow stream.
           content: { application/json: { schema: { $ref: "#/components/schemas/Rendered" } }, text/html: {}, text/plain: {}, application/octet-stream: {}, application/vnd.apache.arrow.stream: {} }
+        default: { $ref: "#/components/responses/Error" }
+  /api/v1/export:
+    post:
+      operationId: export
+      tags: [query]
+      summary: Download the stacks of a selection, with the values of the web UI
+      description: |
+        `selection` is a `SelectMergeStacktracesRequest`, and `format` is `pprof`, `collapsed` or `dot`.
+        [api-extensions.md](api-extensions.md#files-of-a-page-post-apiv1export) describes the values.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            example:
+              selection: { profileTypeID: cpu, labelSelector: '{service_name="checkout"}', start: 1700000000000, end: 1700003600000, weighted: true }
+              format: collapsed
+      responses:
+        "200":
+          description: A gzipped pprof, collapsed stacks or a call graph. It is empty if no sample matches.
+          content: { application/octet-stream: {}, text/plain: {} }
         default: { $ref: "#/components/responses/Error" }
   /api/v1/query/parse:
     get:
@@ -518,7 +539,7 @@ paths:
         - { $ref: "#/components/parameters/format" }
         - { name: name, in: query, schema: { type: string }, description: "The name of query in Pyroscope before 1.0." }
         - { name: groupBy, in: query, schema: { type: string }, example: service_name, description: "A label; adds a timeline for each of its values." }
-        - { name: aggregation, in: query, schema: { enum: [sum, avg], default: sum }, description: "Aggregation within a step." }
+        - { $ref: "#/components/parameters/aggregation" }
       responses:
         "200":
           description: The flame graph as JSON or as a page, a call graph in DOT, collapsed stacks, a gzipped pprof, or all samples as an Arrow stream.
@@ -541,6 +562,7 @@ paths:
         - { $ref: "#/components/parameters/from" }
         - { $ref: "#/components/parameters/until" }
         - { $ref: "#/components/parameters/maxNodes" }
+        - { $ref: "#/components/parameters/aggregation" }
       responses:
         "200":
           description: The difference, with the baseline on the left.
@@ -1277,6 +1299,8 @@ paths:
       tags: [query]
       summary: Get totals as time series
       description: |
+        A `groupBy` of only `function` groups by [the largest functions](grafana.md#series-by-function).
+
         | annotation | meaning | value |
         |---|---|---|
         | `pyroscope.ingest.sampled` | sampling kept a part of the profiles of a usage group | `{"body": {"source": {"usageGroup", "probability"}}}` |
@@ -1739,6 +1763,7 @@ components:
     from: { name: from, in: query, schema: { type: string }, example: now-1h, description: "Unix time, RFC 3339 or a relative time. The default is an hour before until." }
     until: { name: until, in: query, schema: { type: string, default: now }, example: now, description: "Unix time, RFC 3339 or a relative time." }
     maxNodes: { name: max-nodes, in: query, schema: { type: integer }, example: 1024, description: "Smaller nodes are merged into other." }
+    aggregation: { name: aggregation, in: query, schema: { enum: [sum, avg] }, description: "`sum` adds up the snapshots of a gauge, which otherwise has their mean. `avg` gives the mean profile of each step of the timeline." }
     format: { name: format, in: query, schema: { enum: [json, dot, pprof, collapsed, html, arrow], default: json }, example: json, description: "Format of the response. A comparison has only `json`." }
     id: { name: id, in: path, required: true, schema: { type: string }, example: 01KAJ939G0V1D0K20BV89T4VFT, description: "An id from the corresponding list." }
     idempotencyKey: { name: Idempotency-Key, in: header, schema: { type: string }, description: "Any text. A retry with the same key and content is stored once; see failures.md." }
@@ -3153,6 +3178,7 @@ components:
         stackTraceSelector: { $ref: "#/components/schemas/types.v1.StackTraceSelector" }
         profileIdSelector: { type: array, items: { type: string } }
         traceIdSelector: { type: array, items: { type: string } }
+        aggregation: { enum: [TIME_SERIES_AGGREGATION_TYPE_SUM, TIME_SERIES_AGGREGATION_TYPE_AVERAGE] }
     querier.v1.SelectMergeSpanProfileRequest:
       type: object
       properties:
@@ -3163,6 +3189,7 @@ components:
         end: { type: [string, integer], format: int64 }
         maxNodes: { type: [string, integer], format: int64 }
         format: { enum: [PROFILE_FORMAT_UNSPECIFIED, PROFILE_FORMAT_FLAMEGRAPH, PROFILE_FORMAT_TREE, PROFILE_FORMAT_DOT, PROFILE_FORMAT_PPROF, PROFILE_FORMAT_FUNCTIONS, PROFILE_FORMAT_SANDWICH] }
+        aggregation: { enum: [TIME_SERIES_AGGREGATION_TYPE_SUM, TIME_SERIES_AGGREGATION_TYPE_AVERAGE] }
     querier.v1.SelectMergeSpanProfileResponse:
       type: object
       properties:
@@ -3188,6 +3215,7 @@ components:
         origins: { type: boolean }
         groups: { $ref: "#/components/schemas/querier.v1.GroupsRequest" }
         withFiles: { type: boolean }
+        aggregation: { enum: [TIME_SERIES_AGGREGATION_TYPE_SUM, TIME_SERIES_AGGREGATION_TYPE_AVERAGE] }
     querier.v1.SelectMergeStacktracesResponse:
       type: object
       properties:

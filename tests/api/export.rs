@@ -132,6 +132,31 @@ fn an_export_without_data_is_a_pprof_without_samples() {
 }
 
 #[test]
+fn downloads_of_a_gauge_have_its_mean_unless_they_ask_for_the_sum() {
+    let server = Server::start(&[]);
+    let client = server.client();
+    let start = SystemClock::default().now_nanos() / 1_000_000_000 - 600;
+    for from in (start..start + 60).step_by(15) {
+        let path = format!("/ingest?name=heap.inuse_space&format=folded&from={from}&until={}", from + 15);
+        assert_eq!(client.post(&path, "text/plain", &[], b"main;cache 1000\n").unwrap().0, 200);
+    }
+    for (aggregation, total) in [("", 1000), ("sum", 4000)] {
+        let parameters = format!("query=heap.inuse_space&from={start}&until={}&aggregation={aggregation}", start + 60);
+        let json = |route: &str| {
+            serde_json::from_str::<serde_json::Value>(&client.get(&format!("{route}?{parameters}")).unwrap()).unwrap()
+        };
+        assert_eq!(json("/pyroscope/render-diff")["leftTicks"], total);
+        for route in ["/api/v1/query", "/pyroscope/render"] {
+            assert_eq!(json(route)["flamebearer"]["numTicks"], total, "{route}");
+            let folded = client.get(&format!("{route}?{parameters}&format=collapsed")).unwrap();
+            assert_eq!(folded, format!("main;cache {total}\n"), "{route}");
+            let pprof = gunzip(&chunks(&server, &format!("{route}?{parameters}&format=pprof")).1);
+            assert_eq!(flamestore_pprof::decode(&pprof, 0).unwrap().values, [total], "{route}");
+        }
+    }
+}
+
+#[test]
 #[ignore = "needs Go"]
 fn go_tool_pprof_reads_an_export_by_url() {
     if !tools::have("go", "go", &["version"]) {

@@ -1,10 +1,10 @@
 //! Tests that incomplete responses can be noticed, and that no others are marked.
 
-use flamestore_tests::client::CPU;
+use flamestore_tests::client::{CPU, Client};
 use flamestore_tests::member::{Member, shared_directory};
 use flamestore_tests::stores::{Emulator, FaultyProxy, S3, StoreFaults};
 use flamestore_tests::{Server, files, until};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::support::{is, metric, now, push, start_with_ingesters, total};
 
@@ -45,14 +45,14 @@ fn clients_that_read_no_headers_see_a_partial_answer_in_its_body() {
             .post(&format!("/querier.v1.QuerierService/{method}"), "application/json", &[], body.to_string().as_bytes())
             .unwrap()
     };
-    let methods = ["SelectMergeStacktraces", "SelectSeries", "SelectMergeProfile"];
+    let methods = ["SelectMergeStacktraces", "SelectSeries"];
     for method in methods {
         let (status, text) = query(method, now() - 3600);
         assert!(status == 503 && text.contains("cannot read a block"), "{method}: {status} {text}");
     }
     let later = now() + 30;
     assert_eq!(client.push_folded("new", later, "main 3\n").unwrap().0, 200);
-    let marks = ["\"total (incomplete: lacks a block)\"", "flamestore_incomplete", "\"incomplete: lacks a block\""];
+    let marks = ["\"total (incomplete: lacks a block)\"", "flamestore_incomplete"];
     for (method, mark) in methods.into_iter().zip(marks) {
         let (status, text) = query(method, now() - 3600);
         assert!(status == 200 && text.contains(mark) && text.contains("30000000"), "{method}: {status} {text}");
@@ -69,6 +69,78 @@ fn clients_that_read_no_headers_see_a_partial_answer_in_its_body() {
     assert!(status == 200 && !text.contains("incomplete"), "a time without the block: {text}");
     let (flame, missing) = client.found_cpu("{}", now() - 3600, later).unwrap();
     assert!(missing.is_some() && flame.totals.keys().all(|name| !name.contains("incomplete")), "{flame:?}");
+}
+
+#[test]
+fn no_form_of_a_partial_answer_looks_complete() {
+    let mut single = Server::start(&["-compactor.block-cleanup-enabled=false"]);
+    push(&single.client(), "api", 7);
+    single.stop();
+    for file in files(&single.bucket()).iter().filter(|file| file.extension().is_some_and(|it| it == "parquet")) {
+        std::fs::write(file, "").unwrap();
+    }
+    single.start_again();
+    push(&single.client(), "api", 3);
+    let [start, end] = [now() - 3600, now() + 60].map(|seconds| seconds * 1000);
+    let selection = json!({ "profileTypeID": CPU, "labelSelector": "{}", "start": start, "end": end });
+    let call = |method: &str, more: Value| {
+        let mut body = selection.clone();
+        body.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
+        (format!("/querier.v1.QuerierService/{method}"), Some(body))
+    };
+    let merge = |format: &str| call("SelectMergeStacktraces", json!({ "format": format, "sandwichFunction": "main" }));
+    let get = |route: &str| (format!("{route}&from={start}&until={end}"), None);
+    let ask = |client: &Client, (path, body): &(String, Option<Value>)| {
+        let response = match body {
+            Some(body) => client.exchange(path, "application/json", &[], body.to_string().as_bytes()),
+            None => client.fetch(path),
+        };
+        let response = response.unwrap();
+        assert_eq!(response.headers()["x-flamestore-missing"], "a block", "{path} {body:?}");
+        (response.status().as_u16(), String::from_utf8_lossy(response.body()).into_owned())
+    };
+
+    let refused = [
+        merge("PROFILE_FORMAT_FUNCTIONS"),
+        merge("PROFILE_FORMAT_SANDWICH"),
+        merge("PROFILE_FORMAT_TREE"),
+        merge("PROFILE_FORMAT_DOT"),
+        merge("PROFILE_FORMAT_PPROF"),
+        call("SelectMergeProfile", json!({})),
+        call("SelectQuantities", json!({})),
+        call("Diff", json!({ "left": selection, "right": selection, "format": "PROFILE_FORMAT_FUNCTIONS" })),
+        ("/api/v1/export".to_owned(), Some(json!({ "selection": selection, "format": "pprof" }))),
+        ("/api/v1/compare".to_owned(), Some(json!({ "left": selection, "right": selection }))),
+        get("/api/v1/query?query=api&format=pprof"),
+        get("/api/v1/query?query=api&format=collapsed"),
+        get("/pyroscope/render?query=api&format=dot"),
+        get("/api/v1/costs?by=function"),
+        get("/api/v1/lines?query=api&function=main"),
+    ];
+    let reads_headers = single.client().with_header("Accept", "*/*; reads-partial-headers=true");
+    for request in &refused {
+        let (status, text) = ask(&single.client(), request);
+        assert!(status == 503 && text.contains("cannot read a block"), "{request:?}: {status} {text}");
+        assert_eq!(ask(&reads_headers, request).0, 200, "{request:?}");
+    }
+
+    let marked = [
+        call("SelectHeatmap", json!({ "step": 60, "queryType": "HEATMAP_QUERY_TYPE_INDIVIDUAL" })),
+        call("Diff", json!({ "left": selection, "right": selection })),
+        call("LabelValues", json!({ "name": "service_name" })),
+        call("LabelNames", json!({})),
+        call("Series", json!({})),
+        get("/api/v1/query?query=api"),
+        get("/api/v1/query?query=api&format=html"),
+        get("/pyroscope/label-values?label=service_name"),
+        get("/pyroscope/labels?query=api"),
+    ];
+    for request in &marked {
+        let (status, text) = ask(&single.client(), request);
+        assert!(status == 200 && text.contains("incomplete"), "{request:?}: {status} {text}");
+        assert!(!ask(&reads_headers, request).1.contains("incomplete"), "{request:?}");
+    }
+    assert_eq!(ask(&single.client(), &call("ProfileTypes", json!({}))).0, 200);
 }
 
 #[test]

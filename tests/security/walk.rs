@@ -49,7 +49,7 @@ fn expected(port: &str, method: &str, path: &str) -> &'static str {
         _ if is_below(&["/settings.v1.", "/adhocprofiles.v1."]) => {
             if ["Get", "List", "Diff"].iter().any(|verb| name.starts_with(verb)) { "reader" } else { "editor" }
         }
-        ("POST", "/mcp" | "/mcp/") => "reader",
+        ("POST", "/mcp" | "/mcp/" | "/api/v1/export") => "reader",
         ("GET" | "POST", "/api/v1/lines" | "/api/v1/debuginfo/missing") => "reader",
         ("GET", "/api/v1/regressions/current" | "/api/v1/status/targets") => "reader",
         ("DELETE", "/api/v1/adhoc/{id}") | ("POST", "/api/v1/regressions/accept") => "editor",

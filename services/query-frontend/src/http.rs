@@ -1,10 +1,12 @@
 //! Plain HTTP endpoints for queries: `/pyroscope/render`, `/pyroscope/render-diff` and `/pyroscope/label-values`, also
-//! without the prefix, `/api/v1/query`, and those of [`advice`], [`code`], [`costs`], [`growth`], [`source`], [`spans`] and [`times`].
+//! without the prefix, `/api/v1/query`, and those of [`advice`], [`code`], [`costs`], [`export`], [`growth`], [`source`],
+//! [`spans`] and [`times`].
 
 mod advice;
 mod code;
 pub(crate) mod compare;
 mod costs;
+mod export;
 mod growth;
 pub(crate) mod regressions;
 mod source;
@@ -25,6 +27,7 @@ use flamestore_rpc::{Access, HttpRoutes, plain_response};
 use http::header::CONTENT_TYPE;
 
 use crate::frontend::Frontend;
+use crate::partial;
 use crate::render::{self, FileFormat, RenderRequest, Selection};
 use crate::text_query::{explain, run_text_query};
 
@@ -41,6 +44,7 @@ pub fn routes(frontend: Arc<Frontend>) -> HttpRoutes {
     router
         .get("/api/v1/query", Access::Read, query)
         .get("/api/v1/query/parse", Access::Read, parse_query)
+        .post("/api/v1/export", Access::Read, export::export)
         .get("/api/v1/spans", Access::Read, spans::spans)
         .get("/api/v1/endpoints", Access::Read, spans::endpoints)
         .get("/api/v1/advice", Access::Read, advice::advice)
@@ -114,6 +118,16 @@ impl Parameters {
         self.get("max-nodes").map(number).transpose()
     }
 
+    /// Reads `aggregation`, which is that of the timeline. Returns the caller that sums gauges if `sum` is given.
+    fn aggregated(&self, caller: Caller) -> Result<(Caller, Aggregation), Fault> {
+        match self.word("aggregation").as_deref() {
+            None => Ok((caller, Aggregation::Sum)),
+            Some("sum") => Ok((caller.summing_gauges(), Aggregation::Sum)),
+            Some("avg" | "average") => Ok((caller, Aggregation::Average)),
+            Some(other) => Err(Fault::invalid(format!("unknown aggregation {other:?}: use sum or avg"))),
+        }
+    }
+
     /// Returns the number of rows to list.
     fn limit(&self) -> Result<usize, Fault> {
         let limit = self.get("limit").map_or(Some(DEFAULT_ROWS), |text| text.parse().ok());
@@ -175,17 +189,13 @@ async fn render(
     let answer = async {
         let known = ["query", "from", "until", "max-nodes", "format", "groupBy", "aggregation", "name"];
         let parameters = Parameters::read(query, &known)?;
+        let (caller, aggregation) = parameters.aggregated(caller)?;
         // Pyroscope before 1.0 calls the query `name`.
         let text = if parameters.get("query").is_none() && parameters.get("name").is_some() { "name" } else { "query" };
         let selection = parameters.selection_of([text, "from", "until"], caller.limits.now_ms)?;
         if let Some(format) = FileFormat::parse(parameters.word("format").as_deref())? {
             return frontend.render_file(&caller, &selection, format).await;
         }
-        let aggregation = match parameters.word("aggregation").as_deref() {
-            None | Some("sum") => Aggregation::Sum,
-            Some("avg" | "average") => Aggregation::Average,
-            Some(other) => return Err(Fault::invalid(format!("unknown aggregation {other:?}: use sum or avg"))),
-        };
         let group_by = parameters.get("groupBy").map(str::to_owned);
         let rendered = render::render(&caller, RenderRequest { selection, group_by, aggregation }).await?;
         json(&rendered)
@@ -200,10 +210,11 @@ async fn query(
     RawQuery(query): RawQuery,
 ) -> Response {
     let answer = async {
-        let parameters = Parameters::read(query, &["query", "from", "until", "max-nodes", "format"])?;
+        let parameters = Parameters::read(query, &["query", "from", "until", "max-nodes", "format", "aggregation"])?;
+        let (caller, aggregation) = parameters.aggregated(caller)?;
         let selection = parameters.selection(caller.limits.now_ms)?;
         match FileFormat::parse(parameters.word("format").as_deref())? {
-            None => json(&run_text_query(&caller, &selection).await?),
+            None => json(&run_text_query(&caller, &selection, aggregation).await?),
             Some(format) => frontend.render_file(&caller, &selection, format).await,
         }
     };
@@ -232,8 +243,10 @@ async fn render_diff(FromCaller(caller): FromCaller, RawQuery(query): RawQuery) 
             "until",
             "max-nodes",
             "format",
+            "aggregation",
         ];
         let parameters = Parameters::read(query, &known)?;
+        let (caller, _) = parameters.aggregated(caller)?;
         if let Some(other) = parameters.word("format").filter(|format| format != "json") {
             return Err(Fault::invalid(format!("unknown format {other:?}: use json")));
         }
@@ -252,10 +265,16 @@ async fn label_values(FromCaller(caller): FromCaller, RawQuery(query): RawQuery)
         let parameters = Parameters::read(query, &["label", "query", "from", "until"])?;
         let label = parameters.get("label").ok_or_else(|| Fault::invalid("label parameter is required"))?;
         let label = if label == names::PROFILE_NAME { names::PROFILE_TYPE } else { label };
-        json(&match select(&caller, &parameters)? {
+        let values = match select(&caller, &parameters)? {
             Some(select) => caller.label_values(select, label).await?,
             None => Vec::new(),
-        })
+        };
+        // Clients parse each type, so that list has no room for a mark.
+        if label == names::PROFILE_TYPE {
+            partial::allow_unmarked(&caller, values.is_empty())?;
+            return json(&values);
+        }
+        json(&partial::label_values(&caller, values)?)
     };
     answer.await.unwrap_or_else(refused)
 }
@@ -263,10 +282,11 @@ async fn label_values(FromCaller(caller): FromCaller, RawQuery(query): RawQuery)
 async fn label_names(FromCaller(caller): FromCaller, RawQuery(query): RawQuery) -> Response {
     let answer = async {
         let parameters = Parameters::read(query, &["query", "from", "until"])?;
-        json(&match select(&caller, &parameters)? {
+        let names = match select(&caller, &parameters)? {
             Some(select) => caller.label_names(select).await?,
             None => Vec::new(),
-        })
+        };
+        json(&partial::label_names(&caller, names)?)
     };
     answer.await.unwrap_or_else(refused)
 }

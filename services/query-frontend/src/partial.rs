@@ -1,9 +1,10 @@
 //! Marks a partial answer in its body, for clients that show no headers, such as Grafana. Totals do not change.
+//!
+//! The RPC layer refuses a partial answer to such a client, unless the report of the request notes a mark.
 
 use flamestore_analysis::Caller;
 use flamestore_flamegraph::{Diff, Flamegraph};
 use flamestore_model::{Fault, FaultId, Missing};
-use flamestore_proto::google::v1::Profile;
 use flamestore_proto::types::v1::{LabelPair, Series};
 
 use crate::remark;
@@ -26,27 +27,49 @@ fn lacking(caller: &Caller, is_empty: bool) -> Result<Option<String>, Fault> {
     Ok(Some(format!("lacks {missing}")))
 }
 
+/// Returns the text that the caller of this function must show in its body.
+pub(crate) fn mark(caller: &Caller, is_empty: bool) -> Result<Option<String>, Fault> {
+    let lacking = lacking(caller, is_empty)?;
+    caller.report.note_marked();
+    Ok(lacking.map(|lacking| format!("incomplete: {lacking}")))
+}
+
+/// Returns the mark of a file. Only clients that read the headers get a partial one, but the file outlives them.
+pub(crate) fn mark_of_file(caller: &Caller) -> Option<String> {
+    let missing = caller.report.completeness();
+    missing.lacks_data().then(|| format!("incomplete: lacks {missing}"))
+}
+
+/// Lets an answer pass that has no measured value. Grafana needs such answers before it asks for those with marks.
+pub(crate) fn allow_unmarked(caller: &Caller, is_empty: bool) -> Result<(), Fault> {
+    mark(caller, is_empty).map(drop)
+}
+
 pub(crate) fn graph(caller: &Caller, mut graph: Flamegraph) -> Result<Flamegraph, Fault> {
-    if let Some(lacking) = lacking(caller, graph.total == 0)? {
-        remark::add(&mut graph.names, &mut graph.levels, &format!("incomplete: {lacking}"));
+    if let Some(mark) = mark(caller, graph.total == 0)? {
+        remark::add(&mut graph.names, &mut graph.levels, &mark);
     }
     Ok(graph)
 }
 
 pub(crate) fn diff(caller: &Caller, mut diff: Diff) -> Result<Diff, Fault> {
-    if let Some(lacking) = lacking(caller, diff.total == 0)? {
-        remark::add(&mut diff.names, &mut diff.levels, &format!("incomplete: {lacking}"));
+    if let Some(mark) = mark(caller, diff.total == 0)? {
+        remark::add(&mut diff.names, &mut diff.levels, &mark);
     }
     Ok(diff)
 }
 
-/// Adds a label to each series.
-pub(crate) fn series<S>(
+/// Adds a label to each series. An empty list gets a series that has only this label.
+pub(crate) fn series<S: Default>(
     caller: &Caller,
     mut series: Vec<S>,
     labels_of: fn(&mut S) -> &mut Vec<LabelPair>,
 ) -> Result<Vec<S>, Fault> {
     if let Some(lacking) = lacking(caller, series.is_empty())? {
+        caller.report.note_marked();
+        if series.is_empty() {
+            series.push(S::default());
+        }
         for labels in series.iter_mut().map(labels_of) {
             let at = labels.partition_point(|label| label.name.as_str() < LABEL);
             labels.insert(at, LabelPair { name: LABEL.into(), value: lacking.clone() });
@@ -63,11 +86,17 @@ pub(crate) fn mark_groups(caller: &Caller, series: &mut [Series]) -> Result<(), 
     Ok(())
 }
 
-/// Adds a comment.
-pub(crate) fn pprof(caller: &Caller, mut profile: Profile) -> Result<Profile, Fault> {
-    if let Some(lacking) = lacking(caller, profile.sample.is_empty())?.filter(|_| !profile.string_table.is_empty()) {
-        profile.comment.push(profile.string_table.len() as i64);
-        profile.string_table.push(format!("incomplete: {lacking}"));
+/// Adds the mark as the last value.
+pub(crate) fn label_values(caller: &Caller, mut values: Vec<String>) -> Result<Vec<String>, Fault> {
+    let mark = mark(caller, values.is_empty())?;
+    values.extend(mark);
+    Ok(values)
+}
+
+/// Adds the label of partial series as the last name.
+pub(crate) fn label_names(caller: &Caller, mut names: Vec<String>) -> Result<Vec<String>, Fault> {
+    if mark(caller, names.is_empty())?.is_some() {
+        names.push(LABEL.to_owned());
     }
-    Ok(profile)
+    Ok(names)
 }

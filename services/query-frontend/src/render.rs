@@ -5,6 +5,7 @@ mod files;
 mod page;
 mod pprof;
 mod samples;
+mod stacks;
 
 use std::collections::BTreeMap;
 
@@ -28,6 +29,7 @@ use flamestore_analysis::stacktraces::{MergeForm, MergeRequest};
 use crate::partial;
 
 pub(crate) use files::FileFormat;
+pub(crate) use stacks::StackFormat;
 
 /// A query text and its time range, not validated yet.
 #[derive(Debug, Clone)]

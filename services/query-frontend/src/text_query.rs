@@ -16,9 +16,13 @@ use crate::render::{
 
 /// Runs a text query. The response has the format of `/pyroscope/render`, or of `/pyroscope/render-diff` for a
 /// comparison.
-pub(crate) async fn run_text_query(caller: &Caller, selection: &Selection) -> Result<Rendered, Fault> {
+pub(crate) async fn run_text_query(
+    caller: &Caller,
+    selection: &Selection,
+    aggregation: Aggregation,
+) -> Result<Rendered, Fault> {
     match sides(caller, Question::parse(&selection.query)?, selection).await? {
-        (only, None) => flamegraph_with_timeline(caller, only, None, Aggregation::Sum).await,
+        (only, None) => flamegraph_with_timeline(caller, only, None, aggregation).await,
         (left, Some(right)) => render_comparison(caller, left, right).await,
     }
 }

@@ -59,6 +59,8 @@ pub struct QueryReport(Arc<Mutex<Option<ReportTotals>>>);
 pub struct ReportTotals {
     pub reads: Reads,
     pub completeness: Completeness,
+    /// The body of the response says what it lacks.
+    pub is_marked: bool,
 }
 
 impl QueryReport {
@@ -76,6 +78,17 @@ impl QueryReport {
     /// Whether the totals of a query may be too low.
     pub fn lacks_data(&self) -> bool {
         self.completeness().lacks_data()
+    }
+
+    /// Notes that the body of the response says what the queries so far have missed.
+    pub fn note_marked(&self) {
+        if let Some(totals) = &mut *self.0.lock() {
+            totals.is_marked = true;
+        }
+    }
+
+    pub fn is_marked(&self) -> bool {
+        self.0.lock().as_ref().is_some_and(|totals| totals.is_marked)
     }
 
     /// `None` before the first query.

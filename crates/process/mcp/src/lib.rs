@@ -152,6 +152,7 @@ impl Toolbox {
             Tool::Series => self.series(&arguments).await,
         };
         let completeness = self.caller.report.completeness();
+        self.caller.report.note_marked();
         match page {
             Ok(mut page) => {
                 if let Some(tenant) = arguments.get(TENANT.name) {

@@ -57,6 +57,8 @@ impl Page {
         }
         out += if completeness.iter().any(Missing::is_failure) {
             "Data: PARTIAL. Some stored data could not be read, so values may be too low. Try again later.\n"
+        } else if completeness.lacks(&Missing::DroppedLabel) {
+            "Data: PARTIAL. Some samples have lost a label of this query at a limit, so values may be too low. Query without it.\n"
         } else if completeness.lacks_data() {
             "Data: PARTIAL. Profiles of this time have expired, so values may be too low. Set a later from.\n"
         } else if completeness.lacks(&Missing::Stacks) {

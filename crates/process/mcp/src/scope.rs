@@ -97,7 +97,7 @@ impl Scope {
     }
 
     pub(crate) fn link_parameters(&self) -> Vec<(String, String)> {
-        let FramePatterns { include, exclude, include_regex, exclude_regex } = self.wanted.stacks.frames.patterns();
+        let FramePatterns { include, exclude, include_regex, exclude_regex, .. } = self.wanted.stacks.frames.patterns();
         let mut parameters = [vec![pair("query", self.query())], period_parameters(self.period)].concat();
         parameters.extend(self.id.map(|id| pair(id.kind(), id)));
         parameters.extend(include.iter().map(|name| pair("keep", name)));
@@ -291,7 +291,7 @@ fn stack_filter(arguments: &Arguments) -> Result<StackFilter, Fault> {
         if literal != text && FrameFilter::new(alone).is_ok() { format!("{literal}|{text}") } else { literal }
     };
     let mut patterns = FramePatterns::default();
-    let FramePatterns { include, exclude, include_regex, exclude_regex } = &mut patterns;
+    let FramePatterns { include, exclude, include_regex, exclude_regex, .. } = &mut patterns;
     for (argument, names, expressions) in
         [("stacks_with", include, include_regex), ("stacks_without", exclude, exclude_regex)]
     {

@@ -26,6 +26,16 @@ impl<T: Borrow<Tree>> Lines<T> {
         Lines { tree, children, todo, stack: String::new(), unit: 1 }
     }
 
+    /// Gives all stacks a further root frame. The format has no comments, and every tool shows such a frame.
+    #[must_use]
+    pub fn below(mut self, frame: &str) -> Self {
+        self.stack = frame.chars().map(without_separator).chain([';']).collect();
+        for (_, callers) in &mut self.todo {
+            *callers = self.stack.len();
+        }
+        self
+    }
+
     /// Rounds the values to multiples of a unit. Stacks with less than half of it get no line.
     #[must_use]
     pub fn in_unit(self, unit: i64) -> Self {
@@ -41,11 +51,7 @@ impl<T: Borrow<Tree>> Iterator for Lines<T> {
         loop {
             let (node, callers) = self.todo.pop()?;
             self.stack.truncate(callers);
-            self.stack.extend(tree.name_of(node).chars().map(|c| match c {
-                ';' => ':',
-                '\n' | '\r' => ' ',
-                c => c,
-            }));
+            self.stack.extend(tree.name_of(node).chars().map(without_separator));
             let value = tree.self_values()[node as usize].saturating_add(self.unit / 2) / self.unit;
             let line = (value != 0).then(|| format!("{} {value}\n", self.stack));
             self.stack.push(';');
@@ -54,6 +60,14 @@ impl<T: Borrow<Tree>> Iterator for Lines<T> {
                 return line;
             }
         }
+    }
+}
+
+fn without_separator(c: char) -> char {
+    match c {
+        ';' => ':',
+        '\n' | '\r' => ' ',
+        c => c,
     }
 }
 
@@ -70,7 +84,9 @@ mod tests {
         let work = merger.add_child(main, "work", 3);
         merger.add_child(work, "leaf", 2);
         merger.add_child(main, "idle", 1);
-        let text: String = Lines::of(merger.finish()).collect();
+        let tree = merger.finish();
+        assert_eq!(Lines::of(&tree).below("a;b").last().unwrap(), "a:b;z:b c 5\n");
+        let text: String = Lines::of(tree).collect();
         assert_eq!(text, "main;idle 1\nmain;work 3\nmain;work;leaf 2\nz:b c 5\n");
         assert_eq!(Lines::of(Tree::default()).next(), None);
     }

@@ -43,6 +43,7 @@ fn legend(meta: &PprofMeta, drawing: &Drawing<'_>) -> Vec<String> {
     if let Some(binary) = &graph.binary {
         lines.push(format!("File: {binary}"));
     }
+    lines.extend(meta.comment.clone());
     lines.push(format!("Type: {}", meta.profile_type.sample_type));
     lines.push(format!("Time: {}", utc(meta.end_nanos.div_euclid(1_000_000_000))));
     let shown = graph.nodes.iter().fold(0i64, |sum, n| sum.saturating_add(n.flat));

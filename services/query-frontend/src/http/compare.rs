@@ -99,11 +99,15 @@ fn parse(json: &[u8]) -> Result<(CompareRequest, Baseline), Fault> {
 
 /// Reads a `SelectMergeStacktracesRequest` in JSON.
 pub(crate) fn selection(json: &RawValue) -> Result<MergeRequest, Fault> {
+    merge_request(&selection_message(json)?)
+}
+
+pub(super) fn selection_message(json: &RawValue) -> Result<SelectMergeStacktracesRequest, Fault> {
     let (schema, message) = SIDE.as_ref().ok_or_else(|| Fault::internal("the schema of the API is invalid"))?;
     let mut bytes = Vec::new();
     schema.read(*message, json.get().as_bytes(), Unknown::Refuse, &mut bytes)?;
     let side = SelectMergeStacktracesRequest::decode(bytes.as_slice());
-    merge_request(&side.map_err(|e| Fault::invalid("the selection cannot be read").caused_by(e))?)
+    side.map_err(|e| Fault::invalid("the selection cannot be read").caused_by(e))
 }
 
 #[cfg(test)]

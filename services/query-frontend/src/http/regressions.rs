@@ -28,6 +28,8 @@ async fn regressions(
         let mut report =
             search::regressions(&frontend.context, &caller, &request(query, caller.limits.now_ms)?).await?;
         report.set_locks_apart();
+        // Both reports have the field `partial`.
+        caller.report.note_marked();
         json(&report)
     };
     answer.await.unwrap_or_else(refused)
@@ -40,6 +42,7 @@ async fn deploys(
 ) -> Response {
     let answer = async {
         let report = search::deploys(&frontend.context, &caller, &request(query, caller.limits.now_ms)?).await?;
+        caller.report.note_marked();
         json(&report)
     };
     answer.await.unwrap_or_else(refused)

@@ -7,7 +7,7 @@ use flamestore_flamegraph::{PprofChunks, ProfileMerge};
 use flate2::Compression;
 use flate2::write::GzEncoder;
 
-use super::files::CHUNK_BYTES;
+use super::stacks::CHUNK_BYTES;
 
 /// Besides the merged profile, only one or two chunks are in memory.
 pub(super) struct File {

@@ -13,8 +13,12 @@ use crate::profile_merge::{GoPgo, NONE, ProfileMerge, Tables};
 #[derive(Debug, Clone, Default)]
 pub struct PprofMeta {
     pub profile_type: ProfileType,
-    /// End of the query's time range in nanoseconds since the epoch. This becomes the time of the pprof.
+    /// End of the merged time in nanoseconds since the epoch. The time of the pprof is its duration before that.
     pub end_nanos: i64,
+    /// 0 if it is unknown.
+    pub duration_nanos: i64,
+    /// `go tool pprof` prints it above its reports.
+    pub comment: Option<String>,
     pub go_pgo: Option<GoPgo>,
 }
 
@@ -38,8 +42,10 @@ mod profile {
     pub(super) const FUNCTION: u32 = 5;
     pub(super) const STRING_TABLE: u32 = 6;
     pub(super) const TIME_NANOS: u32 = 9;
+    pub(super) const DURATION_NANOS: u32 = 10;
     pub(super) const PERIOD_TYPE: u32 = 11;
     pub(super) const PERIOD: u32 = 12;
+    pub(super) const COMMENT: u32 = 13;
     pub(super) const DEFAULT_SAMPLE_TYPE: u32 = 14;
 }
 
@@ -214,11 +220,17 @@ impl<M: Borrow<ProfileMerge>> PprofChunks<M> {
         let default_sample_type = self.text(&t.sample_type);
         put_number(&mut self.out, profile::DEFAULT_SAMPLE_TYPE, default_sample_type);
         put_number(&mut self.out, profile::PERIOD, self.meta.period());
-        put_number(&mut self.out, profile::TIME_NANOS, self.meta.end_nanos as u64);
+        let time_nanos = self.meta.end_nanos.saturating_sub(self.meta.duration_nanos);
+        put_number(&mut self.out, profile::TIME_NANOS, time_nanos as u64);
+        put_number(&mut self.out, profile::DURATION_NANOS, self.meta.duration_nanos as u64);
+        if let Some(comment) = self.meta.comment.take() {
+            let comment = self.text(&comment);
+            put_number(&mut self.out, profile::COMMENT, comment);
+        }
     }
 
-    /// Returns the number of a text that is not in the tables. Only used for the few strings of the profile type,
-    /// before all others.
+    /// Returns the number of a text that is not in the tables. Only used for the few strings of the metadata, before
+    /// all others.
     fn text(&mut self, text: &str) -> u64 {
         let same = |known: &Text| match known {
             Text::OfTables(_) => text.is_empty(),

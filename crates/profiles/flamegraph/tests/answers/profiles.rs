@@ -124,7 +124,7 @@ fn a_pprof_has_its_type_and_period() {
     let meta = |id: &str| PprofMeta {
         profile_type: ProfileType::parse(id).unwrap(),
         end_nanos: 1_763_697_600_000_000_000,
-        go_pgo: None,
+        ..PprofMeta::default()
     };
     for (id, period) in [
         ("process_cpu:cpu:nanoseconds:cpu:nanoseconds", 1_000_000_000),
