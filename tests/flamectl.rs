@@ -15,6 +15,7 @@ mod diff;
 mod exits;
 mod exports;
 pub(crate) mod fake;
+mod files;
 mod fleet;
 mod generated;
 mod lines;

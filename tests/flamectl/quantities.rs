@@ -38,7 +38,7 @@ fn ten_pods_with_100_mib_have_1000_mib() {
 
     let json = query(&["-o", "json"]).json();
     let mib = |value: &serde_json::Value| (value.as_f64().unwrap() / 1_048_576.0).round();
-    assert_eq!((mib(&json["total"]), mib(&json["functions"][0]["self"])), (5000.0, 3750.0));
+    assert_eq!((mib(&json["total"]), mib(&json["functions"][0]["self"])), (1000.0, 750.0));
     assert_eq!((mib(&json["quantity"]["mean"]), mib(&json["functions"][0]["selfMean"])), (1000.0, 750.0));
     assert_eq!((json["quantity"]["kind"].as_str(), mib(&json["quantity"]["perInstance"])), (Some("level"), 100.0));
 }

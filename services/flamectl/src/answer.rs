@@ -3,13 +3,14 @@
 use flamestore_flamegraph::tree::OTHER;
 use flamestore_flamegraph::{FunctionTable, Tree};
 use flamestore_model::frame::{function_of, may_be_label, selecting_name, without_position};
+use flamestore_model::marks::Marks;
 
 use crate::client::Client;
 use crate::columns::plain;
 use crate::failure::Failure;
 use crate::latest::Latest;
 use crate::merged::Selection;
-use crate::quantity::{Quantity, Values};
+use crate::quantity::{Quantity, Values, marks_of_sums};
 
 const MAX_SUGGESTIONS: usize = 5;
 
@@ -20,6 +21,8 @@ pub(crate) struct Stacks {
     pub(crate) tree: Tree,
     /// `None` if the values are plain sums.
     pub(crate) quantity: Option<Quantity>,
+    /// Sums get them from [`Stacks::with_marks`].
+    pub(crate) marks: Marks,
 }
 
 /// A table of functions, and their query.
@@ -29,23 +32,46 @@ pub(crate) struct Functions {
     pub(crate) table: FunctionTable,
     /// `None` if the values are plain sums.
     pub(crate) quantity: Option<Quantity>,
+    /// Sums get them from [`Functions::with_summary`].
+    pub(crate) marks: Marks,
 }
 
 impl Stacks {
     pub(crate) fn values(&self) -> Values<'_> {
-        Values { profile_type: &self.selection.profile_type, quantity: self.quantity, whole: self.tree.total() }
+        Values {
+            profile_type: &self.selection.profile_type,
+            quantity: self.quantity,
+            marks: self.marks,
+            whole: self.tree.total(),
+        }
+    }
+
+    /// Adds the marks to sums, which come without them.
+    pub(crate) fn with_marks(mut self, client: &Client) -> Result<Stacks, Failure> {
+        if self.quantity.is_none() {
+            self.marks = marks_of_sums(&self.selection.summary(client)?);
+        }
+        Ok(self)
     }
 }
 
 impl Functions {
     pub(crate) fn values(&self) -> Values<'_> {
-        Values { profile_type: &self.selection.profile_type, quantity: self.quantity, whole: self.table.total }
+        Values {
+            profile_type: &self.selection.profile_type,
+            quantity: self.quantity,
+            marks: self.marks,
+            whole: self.table.total,
+        }
     }
 
-    /// Adds the latest value to the quantity of a gauge.
-    pub(crate) fn with_latest(mut self, client: &Client) -> Result<Functions, Failure> {
-        if let Some(quantity) = &mut self.quantity {
-            quantity.latest = Latest::fetch(client, &self.selection, None)?.map(|latest| latest.total);
+    /// Adds the latest value to the quantity of a gauge, and the marks to sums.
+    pub(crate) fn with_summary(mut self, client: &Client) -> Result<Functions, Failure> {
+        match &mut self.quantity {
+            Some(quantity) => {
+                quantity.latest = Latest::fetch(client, &self.selection, None)?.map(|latest| latest.total)
+            }
+            None => self.marks = marks_of_sums(&self.selection.summary(client)?),
         }
         Ok(self)
     }
@@ -127,10 +153,10 @@ pub(crate) fn walk(tree: &Tree, totals: &[i64], order: Order) -> Vec<Step> {
 #[cfg(test)]
 pub(crate) mod tests {
     use flamestore_flamegraph::TreeMerger;
+    use flamestore_flamegraph::collapsed::Lines;
     use flamestore_model::ProfileType;
 
     use super::*;
-    use crate::query::collapsed;
     use flamestore_model::MillisRange;
 
     /// Creates a tree from folded stacks.
@@ -150,9 +176,7 @@ pub(crate) mod tests {
 
     /// Converts a tree to folded stacks.
     pub(crate) fn folded(tree: &Tree) -> Vec<String> {
-        let mut out = Vec::new();
-        collapsed::write(&mut out, tree).unwrap();
-        String::from_utf8(out).unwrap().lines().map(str::to_owned).collect()
+        Lines::of(tree).map(|line| line.trim_end().to_owned()).collect()
     }
 
     /// Sample data for the golden files: CPU time of a service in one hour.
@@ -178,13 +202,14 @@ pub(crate) mod tests {
             },
             tree,
             quantity: None,
+            marks: Marks::default(),
         }
     }
 
     /// The function table of the same sample data.
     pub(crate) fn functions() -> Functions {
-        let Stacks { selection, tree, quantity } = stacks();
-        Functions { selection, table: FunctionTable::of(&tree), quantity }
+        let Stacks { selection, tree, quantity, marks } = stacks();
+        Functions { selection, table: FunctionTable::of(&tree), quantity, marks }
     }
 
     #[test]

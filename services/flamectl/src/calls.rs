@@ -13,7 +13,7 @@ use crate::columns::{self, plain};
 use crate::failure::{Exit, Failure};
 use crate::function_args::FunctionArgs;
 use crate::local::{Loaded, Subject, TakesFiles};
-use crate::merged::{Naming, Selection, Weights};
+use crate::merged::{Naming, Selection};
 use crate::output::Output;
 use crate::query;
 use crate::sample_filter::SampleFilter;
@@ -48,11 +48,11 @@ impl TakesFiles for Calls {
 pub(crate) fn run(client: &Client, args: &Calls) -> Result<Exit, Failure> {
     let (wanted, range) = args.subject.read()?;
     let selection = Selection { samples: args.samples.clone(), ..Selection::of(client, wanted, range)? };
-    let functions =
-        query::functions(client, &selection, selection.weights(args.sums), Naming::Labels)?.with_latest(client)?;
+    let wanted = selection.weights(args.sums);
+    let functions = query::functions(client, &selection, wanted, Naming::Labels)?.with_summary(client)?;
     let function = function_of(&functions.whole_name(&args.subject.function)?).into_owned();
     let values = functions.values();
-    let weights = if functions.quantity.is_some() { Weights::Time } else { Weights::Equal };
+    let weights = if functions.quantity.is_some() { wanted } else { wanted.unweighted() };
     let sandwich = selection.sandwich(client, &function, weights)?;
 
     let mut out = Output::open(None)?;

@@ -10,7 +10,7 @@ mod transport;
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
-use std::io::Read;
+use std::io::{Read, Write};
 use std::thread;
 use std::time::Duration;
 
@@ -33,6 +33,7 @@ use crate::client::again::Later;
 use crate::client::refusal::refusal;
 use crate::client::target::Login;
 use crate::failure::{Exit, Failure};
+use crate::local::Loaded;
 
 /// Maximum size of a response. It equals the limit of the pprof decoder.
 pub(crate) const MAX_ANSWER_BYTES: u64 = 2 << 30;
@@ -60,8 +61,8 @@ pub(crate) struct Client {
     rng: SeededRng,
     /// The completeness of all responses so far.
     completeness: RefCell<Completeness>,
-    /// The names of the files in a private server, by their selectors.
-    pub(crate) files: BTreeMap<String, String>,
+    /// The files in a private server, by their selectors.
+    pub(crate) files: BTreeMap<String, Loaded>,
 }
 
 /// An unsuccessful response, and whether to retry.
@@ -173,14 +174,29 @@ impl Client {
         self.completeness.borrow().clone()
     }
 
-    /// Adds `"truncated": true` to a JSON object if a response had truncated stacks, because scripts read no warnings.
+    /// Adds to a JSON object whether a response had truncated stacks, and the data that it lacked. Scripts read no warnings.
     pub(crate) fn marked(&self, mut output: serde_json::Value) -> serde_json::Value {
-        if self.completeness.borrow().lacks(&Missing::Stacks)
-            && let Some(object) = output.as_object_mut()
-        {
-            object.insert("truncated".to_owned(), true.into());
+        let missing = self.completeness();
+        if let Some(object) = output.as_object_mut() {
+            if missing.lacks(&Missing::Stacks) {
+                object.insert("truncated".to_owned(), true.into());
+            }
+            if missing.lacks_data() {
+                object.insert("incomplete".to_owned(), format!("lacks {missing}").into());
+            }
         }
         output
+    }
+
+    /// Returns the text for an output that lacks data. It outlives the message and the exit code.
+    pub(crate) fn mark(&self) -> Option<String> {
+        let missing = self.completeness();
+        missing.lacks_data().then(|| format!("[incomplete: lacks {missing}]"))
+    }
+
+    /// Ends a text with its [mark](Client::mark).
+    pub(crate) fn write_mark(&self, out: &mut dyn Write) -> std::io::Result<()> {
+        self.mark().map_or(Ok(()), |mark| writeln!(out, "\n{mark}"))
     }
 
     /// Warns if a response since the last warning had truncated stacks.
@@ -305,12 +321,17 @@ impl Client {
 
     /// Sends JSON and returns the JSON of the response.
     pub(crate) fn post_json<A: DeserializeOwned>(&self, path: &str, request: &serde_json::Value) -> Result<A, Failure> {
-        let post = self.with_headers(self.agent.post(format!("{}{path}", self.url)));
-        let response = self.succeeded(post.header(CONTENT_TYPE, "application/json").send(request.to_string()))?;
         let mut bytes = Vec::new();
-        let mut body = response.into_body().into_with_config().limit(MAX_ANSWER_BYTES).reader();
+        let mut body = self.post_for_stream(path, request)?.take(MAX_ANSWER_BYTES);
         body.read_to_end(&mut bytes).map_err(|e| self.broken_off(&e))?;
         serde_json::from_slice(&bytes).map_err(Failure::bad_answer)
+    }
+
+    /// Sends JSON and streams a response of any size. Convert errors of the stream with [`Client::broken_off`].
+    pub(crate) fn post_for_stream(&self, path: &str, request: &serde_json::Value) -> Result<Box<dyn Read>, Failure> {
+        let post = self.with_headers(self.agent.post(format!("{}{path}", self.url)));
+        let response = self.succeeded(post.header(CONTENT_TYPE, "application/json").send(request.to_string()))?;
+        Ok(Box::new(response.into_body().into_reader()))
     }
 
     /// Ends the session of a token of `flamectl login`, whatever credential the client has.

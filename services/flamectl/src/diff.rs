@@ -8,7 +8,7 @@ use flamestore_model::frame::may_be_label;
 use flamestore_model::measure::Measure;
 use flamestore_model::query_text::sides;
 use flamestore_model::{MillisRange, Missing, Selector};
-use flamestore_report::Warning;
+use flamestore_report::{Report, Warning};
 
 use crate::answer::Functions;
 use crate::client::Client;
@@ -20,6 +20,7 @@ use crate::output::Output;
 use crate::paint::Paint;
 use crate::push::{FileOptions, parse_requests};
 use crate::selector::Wanted;
+use crate::series::write_json;
 use crate::times::{self, RangeArgs};
 use crate::{profile_type, query, selector};
 
@@ -37,6 +38,8 @@ use changes::{Change, Changes};
 use condition::Condition;
 use verdict::{Outcome, Verdict};
 
+/// The ranges of a table and of the report can differ by a millisecond.
+const MEAN_TOLERANCE: f64 = 0.01;
 const EXAMPLES: &str = "Examples:
   flamectl diff checkout --offset 7d
   flamectl diff before.pb.gz after.pb.gz --fail-if 'regression>5%' -o markdown";
@@ -146,9 +149,23 @@ impl Compared {
         Compared { left: left.selection, right: right.selection, by_name: changes.rows.clone(), changes }
     }
 
-    fn fetch(client: &Client, [left, right]: [&Selection; 2], naming: Naming) -> Result<Compared, Failure> {
-        let sums = |side: &Selection| query::functions(client, side, Weights::Equal, naming);
+    fn fetch(
+        client: &Client,
+        [left, right]: [&Selection; 2],
+        weights: Weights,
+        naming: Naming,
+    ) -> Result<Compared, Failure> {
+        let sums = |side: &Selection| query::functions(client, side, weights, naming);
         Ok(Compared::of(sums(left).map_err(|e| e.at("left"))?, sums(right).map_err(|e| e.at("right"))?))
+    }
+
+    /// Whether the totals are the means of a gauge. Flamestore 0.7, and a server with `querier.sum_gauges`, give sums instead.
+    fn has_means(&self, report: &Report) -> bool {
+        let is_mean = |total: i64, mean: f64| (total as f64 - mean).abs() <= 1.0 + MEAN_TOLERANCE * mean;
+        let whole = self.changes.whole;
+        self.right.profile_type.is_gauge()
+            && is_mean(whole.left, report.left.value)
+            && is_mean(whole.right, report.right.value)
     }
 
     fn measure(&self) -> Measure {
@@ -176,7 +193,7 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
     }
     let mut out = Output::open_painted(args.file.as_deref())?;
     let mut right = Selection::of(client, wanted_right, right).map_err(|e| e.at("right"))?;
-    let file = client.files.get(&wanted_left.labels).cloned();
+    let file = client.files.get(&wanted_left.labels).map(|file| file.name.clone());
     let mut left = Selection { range: left, labels: wanted_left.labels.clone(), file, ..right.clone() };
     if wanted_left.type_word.is_some() {
         left = Selection::of(client, wanted_left, left.range).map_err(|e| e.at("left"))?;
@@ -201,16 +218,17 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
         || report.is_err()
         || matches!(form, Form::Sums | Form::Json)
         || args.fail_if.iter().any(Condition::compares_sums);
+    let weights = if form == Form::Sums || report.is_err() { Weights::Sums } else { Weights::Equal };
     let compared = if needs_sums {
         // Sums include the end of their range, and a profile at that time belongs to the side that starts there.
         let is_adjacent = left.range.until_ms == right.range.from_ms && left.range.from_ms < left.range.until_ms;
         let range = MillisRange { until_ms: left.range.until_ms - i64::from(is_adjacent), ..left.range };
         let sides = [&Selection { range, ..left.clone() }, &right];
-        let mut compared = Compared::fetch(client, sides, Naming::Labels)?;
+        let mut compared = Compared::fetch(client, sides, weights, Naming::Labels)?;
         if form == Form::Json && compared.by_name.iter().any(|row| may_be_label(&row.name)) {
-            compared.by_name = Compared::fetch(client, sides, Naming::Names)?.by_name;
+            compared.by_name = Compared::fetch(client, sides, weights, Naming::Names)?.by_name;
         }
-        compared.changes.join_by_function(client, [&compared.left, &compared.right], &args.fail_if)?;
+        compared.changes.join_by_function(client, [&compared.left, &compared.right], weights, &args.fail_if)?;
         compared.left.range = left.range;
         compared
     } else {
@@ -226,7 +244,11 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
     }
     let verdicts = verdict::judge(&args.fail_if, &compared.changes, report.as_ref(), compared.measure())?;
     match &report {
-        Ok(report) if report.warnings.contains(&Warning::UnequalSides) && !report.is_of_runs() => {
+        Ok(report)
+            if report.warnings.contains(&Warning::UnequalSides)
+                && !report.is_of_runs()
+                && !compared.has_means(report) =>
+        {
             args.warn_of_unequal_sums()
         }
         Err(failure) if matches!(form, Form::Table | Form::Json) => {
@@ -234,9 +256,15 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
         }
         _ => {}
     }
+    if let (Form::Sums, Ok(report)) = (form, &report) {
+        query::note_marks(&compared.right, report.left.marks | report.right.marks);
+    }
     let paint = if args.file.is_some() { Paint::OFF } else { Paint::for_stdout(color) };
     match (form, &report) {
-        (Form::Json, report) => json::write(&mut out, &compared, report.as_ref().ok(), &verdicts, is_swapped)?,
+        (Form::Json, report) => {
+            let object = json::object(&compared, report.as_ref().ok(), &verdicts, is_swapped)?;
+            write_json(&mut out, &client.marked(object))?;
+        }
         (Form::Table, Ok(report)) => {
             table::write(&mut out, [&compared.left, &compared.right], report, args.limit, paint)?
         }
@@ -248,6 +276,9 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
     }
     if matches!(form, Form::Table | Form::Sums) {
         verdict::write(&mut out, &verdicts, paint)?;
+    }
+    if form != Form::Json {
+        client.write_mark(&mut out)?;
     }
     out.finish()?;
     if args.file.is_some() {
@@ -387,7 +418,7 @@ pub(crate) mod tests {
     use flamestore_compare::{Comparer, Setting, Side};
     use flamestore_flamegraph::FunctionTable;
     use flamestore_model::QuantityKind;
-    use flamestore_report::{Amount, Report, SideSummary};
+    use flamestore_report::{Amount, SideSummary};
 
     use crate::answer::tests::{functions, tree};
     use crate::cli::{Cli, Command};

@@ -3,13 +3,12 @@
 use std::collections::HashMap;
 
 use flamestore_model::MillisRange;
-use flamestore_proto::querier::v1::{QuantitySeries, SelectQuantitiesRequest, SelectQuantitiesResponse};
+use flamestore_proto::querier::v1::{QuantitySeries, SelectQuantitiesResponse};
 
 use crate::client::Client;
 use crate::failure::Failure;
 use crate::merged::Selection;
 
-const QUANTITIES: &str = "querier.v1.QuerierService/SelectQuantities";
 /// The end of the data that is read, whatever the length of the range.
 const TAIL_MS: i64 = 300_000;
 const STEP_SECONDS: f64 = 15.0;
@@ -30,16 +29,13 @@ impl Latest {
         let range = selection.range;
         let of_tail = |until_ms: i64| {
             let tail = MillisRange { from_ms: range.from_ms.max(until_ms - TAIL_MS), until_ms };
-            Ok::<_, Failure>(quantities(client, selection, tail, label, STEP_SECONDS)?.and_then(Latest::of))
+            Ok::<_, Failure>(selection.quantities(client, tail, label, STEP_SECONDS)?.and_then(Latest::of))
         };
         if let Some(latest) = of_tail(range.until_ms)? {
             return Ok(Some(latest));
         }
-        let whole = quantities(client, selection, range, None, 0.0)?;
-        match whole.and_then(|answer| answer.total?.summary).filter(|summary| summary.last_time > range.from_ms) {
-            Some(summary) => of_tail(summary.last_time),
-            None => Ok(None),
-        }
+        let last_ms = selection.summary(client)?.last_time;
+        if last_ms > range.from_ms { of_tail(last_ms) } else { Ok(None) }
     }
 
     /// All values are of one step, so they add up.
@@ -54,29 +50,5 @@ impl Latest {
             Some((name, group.points.iter().find(|own| own.timestamp == point.timestamp)?.value))
         };
         Some(Latest { total: point.value, groups: answer.groups.into_iter().filter_map(of_group).collect() })
-    }
-}
-
-/// Returns `None` if the server refuses the request, as Pyroscope does.
-fn quantities(
-    client: &Client,
-    selection: &Selection,
-    range: MillisRange,
-    label: Option<&str>,
-    step: f64,
-) -> Result<Option<SelectQuantitiesResponse>, Failure> {
-    let request = SelectQuantitiesRequest {
-        profile_type_id: selection.type_id(),
-        label_selector: selection.labels.clone(),
-        start: range.from_ms,
-        end: range.until_ms,
-        group_by: Vec::from_iter(label.map(str::to_owned)),
-        step,
-        stack_trace_selector: selection.samples.stacks(),
-        ..SelectQuantitiesRequest::default()
-    };
-    match client.call(QUANTITIES, &request) {
-        Err(failure) if failure.is_answer() => Ok(None),
-        answer => answer.map(Some),
     }
 }

@@ -163,9 +163,10 @@ pub(crate) fn run(client: &Client, args: &Lines, color: ColorChoice) -> Result<E
     match args.output {
         Form::Json => write_json(&mut out, &client.marked(response))?,
         Form::Table => {
+            // Flamestore 0.7, and a server with `querier.sum_gauges`, give the sums of the snapshots.
             if selection.profile_type.is_gauge() {
                 let quantity = selection.functions(client, Weights::Time, Naming::Names)?.quantity;
-                query::note_sums(Weights::Time, quantity);
+                query::note_sums(Weights::Time, quantity.is_some());
                 quantity.inspect(|quantity| report.scale_to(quantity.mean));
             }
             let warnings = texts::add(client, &mut report, args.source.as_deref())?;

@@ -82,7 +82,7 @@ pub(crate) fn with_server<A: TakesFiles, T>(
     let server = PrivateServer::start(None)?;
     let loaded = load(&server, &arguments, layout, profile_type, options, args.requests())?;
     let mut client = server.client()?;
-    client.files.extend(loaded.iter().map(|one| (one.selector.clone(), one.name.clone())));
+    client.files.extend(loaded.iter().map(|one| (one.selector.clone(), one.clone())));
     args.select(&loaded);
     run(&client, &args)
 }

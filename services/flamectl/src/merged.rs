@@ -7,14 +7,17 @@ use flamestore_model::frame::Frame;
 use flamestore_model::marks::{Mark, Marks};
 use flamestore_model::meaning::most_useful;
 use flamestore_model::measure::Measure;
+use flamestore_model::senders::LONGEST_PROFILE_NANOS;
 use flamestore_model::short_types::UncountedServices;
+use flamestore_model::time::MILLISECOND_NANOS;
 use flamestore_model::{MillisRange, ProfileType, Selector};
 use flamestore_pprof::{Location, Profile};
 use flamestore_proto::querier::v1 as wire;
 use flamestore_proto::querier::v1::{
-    ProfileFormat, SelectMergeProfileRequest, SelectMergeStacktracesRequest, SelectMergeStacktracesResponse,
+    ProfileFormat, QuantitySummary, SelectMergeProfileRequest, SelectMergeStacktracesRequest,
+    SelectMergeStacktracesResponse, SelectQuantitiesRequest, SelectQuantitiesResponse,
 };
-use flamestore_proto::types::v1::{GoPgo, StackTraceSelector};
+use flamestore_proto::types::v1::{GoPgo, StackTraceSelector, TimeSeriesAggregationType};
 use prost::Message;
 
 use crate::answer::{Functions, Stacks};
@@ -23,21 +26,35 @@ use crate::columns::plain;
 use crate::failure::{Exit, Failure};
 use crate::profile_type::{self, ResolvedType};
 use crate::progress;
-use crate::quantity::Quantity;
+use crate::quantity::{Quantity, marks_of};
 use crate::sample_filter::SampleFilter;
 use crate::selector::Wanted;
 use crate::shown;
 
 const STACKTRACES: &str = "querier.v1.QuerierService/SelectMergeStacktraces";
 const PROFILE: &str = "querier.v1.QuerierService/SelectMergeProfile";
+const QUANTITIES: &str = "querier.v1.QuerierService/SelectQuantities";
 
 /// How profiles are merged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Weights {
     /// By the time that each stands for, which gives rates and levels.
     Time,
-    /// As plain sums.
+    /// Each counts whole. The server sums a rate, and gives the mean of a gauge.
     Equal,
+    /// As plain sums, also of the snapshots of a gauge.
+    Sums,
+}
+
+impl Weights {
+    /// Returns the weights to ask for if the server cannot weight by time.
+    pub(crate) fn unweighted(self) -> Weights {
+        if self == Weights::Time { Weights::Sums } else { self }
+    }
+
+    fn aggregation(self) -> Option<i32> {
+        (self == Weights::Sums).then_some(TimeSeriesAggregationType::Sum.into())
+    }
 }
 
 /// How functions of one name are listed.
@@ -74,7 +91,13 @@ impl Selection {
     /// One request has an amount, and no rate.
     pub(crate) fn weights(&self, wants_sums: bool) -> Weights {
         let names_ids = Selector::parse(&self.labels).is_ok_and(|selector| selector.names_ids());
-        if wants_sums || names_ids || self.samples.id.is_some() { Weights::Equal } else { Weights::Time }
+        if wants_sums {
+            Weights::Sums
+        } else if names_ids || self.samples.id.is_some() {
+            Weights::Equal
+        } else {
+            Weights::Time
+        }
     }
 
     /// Like [`Selection::of`], but returns the profile types that the selection lacks.
@@ -86,7 +109,7 @@ impl Selection {
         let word = wanted.type_word.as_deref();
         let ResolvedType { profile_type, short_type, left_out } =
             profile_type::resolve(client, word, &wanted.labels, range)?;
-        let file = client.files.get(&wanted.labels).cloned();
+        let file = client.files.get(&wanted.labels).map(|file| file.name.clone());
         let samples = SampleFilter::default();
         Ok((Selection { profile_type, short_type, labels: wanted.labels, range, samples, file }, left_out))
     }
@@ -104,10 +127,22 @@ impl Selection {
         Marks::from_iter(marks.iter().filter(|mark| self.file.is_none() || !is_for_senders(mark))).notes()
     }
 
-    /// The range of a file is not the user's, so its coverage says nothing.
-    fn quantity_in(&self, answer: &SelectMergeStacktracesResponse) -> Option<Quantity> {
-        let quantity = Quantity::of(answer.quantity.as_ref()?);
-        Some(if self.file.is_some() { Quantity { coverage: 1.0, ..quantity } } else { quantity })
+    /// Returns the quantity of a weighted answer, and its marks.
+    fn quantity_in(&self, client: &Client, answer: &SelectMergeStacktracesResponse) -> (Option<Quantity>, Marks) {
+        let Some(wire) = &answer.quantity else { return (None, Marks::default()) };
+        let mut quantity = Quantity::of(wire);
+        let mut marks = wire.summary.as_ref().map(marks_of).unwrap_or_default();
+        if let Some(file) = client.files.get(&self.labels) {
+            // The range of a file is not the user's, so its coverage says nothing.
+            quantity.coverage = 1.0;
+            // The server divides a long profile, such as the export of a day, by only a part of its duration.
+            if file.duration_ms > LONGEST_PROFILE_NANOS / MILLISECOND_NANOS && quantity.is_rate {
+                quantity.mean = quantity.amount * 1e3 / file.duration_ms as f64;
+                quantity.per_instance = quantity.mean / quantity.instances.max(1.0);
+                marks = marks.iter().filter(|mark| *mark != Mark::LONG_PROFILE).collect();
+            }
+        }
+        (Some(quantity), marks)
     }
 
     /// The type as requests name it.
@@ -126,6 +161,7 @@ impl Selection {
         let with_files = naming == Naming::Labels;
         let mut max_nodes = None;
         let mut quantity = None;
+        let mut marks = Marks::default();
         // The first response says how many functions there are.
         for _ in 0..2 {
             let request =
@@ -136,23 +172,28 @@ impl Selection {
                 Err(failure) if failure.exit == Exit::Refused => break,
                 Err(failure) => return Err(failure),
             };
-            quantity = self.quantity_in(&answer);
+            (quantity, marks) = self.quantity_in(client, &answer);
             let Some(table) = answer.functions.map(table_of) else { break };
             if table.rows.len() >= table.functions {
-                return Ok(Functions { selection: self.clone(), table, quantity });
+                return Ok(Functions { selection: self.clone(), table, quantity, marks });
             }
             max_nodes = i64::try_from(table.functions.saturating_mul(2)).ok();
         }
-        let tree = self.whole(client, with_files.then(TreeLabels::default).as_ref())?;
-        Ok(Functions { selection: self.clone(), table: FunctionTable::of(&tree.into_shown()), quantity })
+        let tree = self.whole(client, with_files.then(TreeLabels::default).as_ref(), wanted.unweighted())?;
+        Ok(Functions { selection: self.clone(), table: FunctionTable::of(&tree.into_shown()), quantity, marks })
     }
 
     /// Returns all stacks. The server truncates them only if it is configured to truncate merged profiles. Without `labels`,
     /// functions of one name are merged.
-    pub(crate) fn whole(&self, client: &Client, labels: Option<&TreeLabels>) -> Result<Tree, Failure> {
+    pub(crate) fn whole(
+        &self,
+        client: &Client,
+        labels: Option<&TreeLabels>,
+        weights: Weights,
+    ) -> Result<Tree, Failure> {
         let mut bytes = Vec::new();
         let waiting = progress::waiting("asking");
-        let mut stream = waiting.wrap_read(self.pprof(client, None)?);
+        let mut stream = waiting.wrap_read(self.pprof(client, None, weights)?);
         stream.read_to_end(&mut bytes).map_err(|e| client.broken_off(&e))?;
         waiting.finish_and_clear();
         tree_of(&bytes, labels)
@@ -163,36 +204,41 @@ impl Selection {
     pub(crate) fn cut(&self, client: &Client, max_nodes: Option<i64>, wanted: Weights) -> Result<Stacks, Failure> {
         let request =
             SelectMergeStacktracesRequest { max_nodes, with_files: true, ..self.request(ProfileFormat::Tree) };
-        self.stacks_in(&weighted(client, request, wanted)?)
+        let answer = weighted(client, request, wanted)?;
+        let tree = Tree::from_bytes(&answer.tree).map_err(Failure::bad_answer)?;
+        let (quantity, marks) = self.quantity_in(client, &answer);
+        Ok(Stacks { selection: self.clone(), tree, quantity, marks })
     }
 
     /// Like [`Selection::cut`], for other programs: it has plain sums, and the names of the profiles instead of labels.
-    pub(crate) fn exported(&self, client: &Client, max_nodes: Option<i64>) -> Result<Stacks, Failure> {
+    pub(crate) fn sums_by_name(&self, client: &Client, max_nodes: Option<i64>) -> Result<Tree, Failure> {
         if max_nodes.is_none() {
-            return Ok(Stacks { selection: self.clone(), tree: self.whole(client, None)?, quantity: None });
+            return self.whole(client, None, Weights::Sums);
         }
-        self.stacks_in(&self.stacktraces(client, max_nodes, ProfileFormat::Tree)?)
-    }
-
-    fn stacks_in(&self, answer: &SelectMergeStacktracesResponse) -> Result<Stacks, Failure> {
-        let tree = Tree::from_bytes(&answer.tree).map_err(Failure::bad_answer)?;
-        Ok(Stacks { selection: self.clone(), tree, quantity: self.quantity_in(answer) })
+        let answer = self.stacktraces(client, max_nodes, ProfileFormat::Tree, Weights::Sums)?;
+        Tree::from_bytes(&answer.tree).map_err(Failure::bad_answer)
     }
 
     /// Returns the call graph of the server in DOT.
     pub(crate) fn dot(&self, client: &Client, max_nodes: Option<i64>) -> Result<String, Failure> {
-        Ok(self.stacktraces(client, max_nodes, ProfileFormat::Dot)?.dot)
+        Ok(self.stacktraces(client, max_nodes, ProfileFormat::Dot, Weights::Sums)?.dot)
     }
 
     /// Streams an uncompressed pprof.
-    pub(crate) fn pprof(&self, client: &Client, max_nodes: Option<i64>) -> Result<Box<dyn Read>, Failure> {
+    pub(crate) fn pprof(
+        &self,
+        client: &Client,
+        max_nodes: Option<i64>,
+        weights: Weights,
+    ) -> Result<Box<dyn Read>, Failure> {
         // The call that streams cannot select spans.
         if !self.samples.ids("span").is_empty() {
-            let profile = self.stacktraces(client, max_nodes, ProfileFormat::Pprof)?.pprof;
+            let profile = self.stacktraces(client, max_nodes, ProfileFormat::Pprof, weights)?.pprof;
             let bytes = profile.and_then(|pprof| pprof.profile).unwrap_or_default().encode_to_vec();
             return Ok(Box::new(Cursor::new(bytes)));
         }
-        let request = SelectMergeProfileRequest { max_nodes, ..self.profile_request() };
+        let request =
+            SelectMergeProfileRequest { max_nodes, aggregation: weights.aggregation(), ..self.profile_request() };
         Ok(Box::new(client.call_for_stream(PROFILE, &request)?))
     }
 
@@ -206,6 +252,7 @@ impl Selection {
         let request = SelectMergeStacktracesRequest {
             sandwich_function: Some(function.to_owned()),
             weighted: weights == Weights::Time,
+            aggregation: weights.aggregation(),
             with_files: true,
             ..self.request(ProfileFormat::Sandwich)
         };
@@ -219,6 +266,39 @@ impl Selection {
     pub(crate) fn for_go_pgo(&self, client: &Client, options: GoPgo) -> Result<Vec<u8>, Failure> {
         let stack_trace_selector = Some(StackTraceSelector { go_pgo: Some(options), ..StackTraceSelector::default() });
         client.call_for_bytes(PROFILE, &SelectMergeProfileRequest { stack_trace_selector, ..self.profile_request() })
+    }
+
+    /// Returns `None` if the server refuses the request, as Pyroscope does. A step of 0 asks for no points.
+    pub(crate) fn quantities(
+        &self,
+        client: &Client,
+        range: MillisRange,
+        label: Option<&str>,
+        step: f64,
+    ) -> Result<Option<SelectQuantitiesResponse>, Failure> {
+        let request = SelectQuantitiesRequest {
+            profile_type_id: self.type_id(),
+            label_selector: self.labels.clone(),
+            start: range.from_ms,
+            end: range.until_ms,
+            group_by: Vec::from_iter(label.map(str::to_owned)),
+            step,
+            stack_trace_selector: self.samples.stacks(),
+            profile_id_selector: self.samples.ids("profile"),
+            trace_id_selector: self.samples.ids("trace"),
+            span_selector: self.samples.ids("span"),
+            ..SelectQuantitiesRequest::default()
+        };
+        match client.call(QUANTITIES, &request) {
+            Err(failure) if failure.is_answer() => Ok(None),
+            answer => answer.map(Some),
+        }
+    }
+
+    /// Returns the figures and the marks of the whole range. They are empty if the server cannot tell.
+    pub(crate) fn summary(&self, client: &Client) -> Result<QuantitySummary, Failure> {
+        let answer = self.quantities(client, self.range, None, 0.0)?;
+        Ok(answer.and_then(|answer| answer.total?.summary).unwrap_or_default())
     }
 
     /// Streams all samples as Arrow IPC.
@@ -263,8 +343,10 @@ impl Selection {
         client: &Client,
         max_nodes: Option<i64>,
         format: ProfileFormat,
+        weights: Weights,
     ) -> Result<SelectMergeStacktracesResponse, Failure> {
-        client.call(STACKTRACES, &SelectMergeStacktracesRequest { max_nodes, ..self.request(format) })
+        let aggregation = weights.aggregation();
+        client.call(STACKTRACES, &SelectMergeStacktracesRequest { max_nodes, aggregation, ..self.request(format) })
     }
 
     fn request(&self, format: ProfileFormat) -> SelectMergeStacktracesRequest {
@@ -299,7 +381,8 @@ fn weighted(
             answer => return answer,
         }
     }
-    client.call(STACKTRACES, &request)
+    let aggregation = wanted.unweighted().aggregation();
+    client.call(STACKTRACES, &SelectMergeStacktracesRequest { aggregation, ..request })
 }
 
 fn table_of(wire: wire::FunctionTable) -> FunctionTable {

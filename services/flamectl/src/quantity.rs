@@ -5,7 +5,7 @@ use std::fmt::Write;
 use flamestore_model::ProfileType;
 use flamestore_model::marks::{Mark, Marks};
 use flamestore_model::measure::{Column, Gauge, Measure, estimate, gaps, instances, percent};
-use flamestore_proto::querier::v1::{QuantityKind, TreeQuantity};
+use flamestore_proto::querier::v1::{QuantityKind, QuantitySummary, TreeQuantity};
 
 /// A larger error of the weights is mentioned.
 const MAX_WEIGHT_ERROR: f64 = 0.02;
@@ -27,7 +27,15 @@ pub(crate) struct Quantity {
     pub(crate) range_mean: f64,
     pub(crate) is_short_run: bool,
     pub(crate) weight_error: f64,
-    pub(crate) marks: Marks,
+}
+
+pub(crate) fn marks_of(summary: &QuantitySummary) -> Marks {
+    summary.marks.iter().filter_map(|mark| Mark::with_id(&mark.id)).collect()
+}
+
+/// Leaves out the marks that concern only the time by which a sum is divided.
+pub(crate) fn marks_of_sums(summary: &QuantitySummary) -> Marks {
+    marks_of(summary).iter().filter(|mark| ![Mark::GUESSED_DURATION, Mark::LONG_PROFILE].contains(mark)).collect()
 }
 
 impl Quantity {
@@ -45,7 +53,6 @@ impl Quantity {
             range_mean: summary.range_mean,
             is_short_run: summary.is_short_run,
             weight_error: wire.weight_error,
-            marks: summary.marks.iter().filter_map(|mark| Mark::with_id(&mark.id)).collect(),
         }
     }
 
@@ -60,6 +67,7 @@ impl Quantity {
 pub(crate) struct Values<'a> {
     pub(crate) profile_type: &'a ProfileType,
     pub(crate) quantity: Option<Quantity>,
+    pub(crate) marks: Marks,
     pub(crate) whole: i64,
 }
 
@@ -92,7 +100,9 @@ impl Values<'_> {
 
     /// Describes the whole selection.
     pub(crate) fn summary(&self) -> String {
-        let Some(quantity) = self.quantity else { return format!("total {}", self.show(self.whole)) };
+        let Some(quantity) = self.quantity else {
+            return format!("total {}{}", self.show(self.whole), self.marks.clause());
+        };
         let gauge = Gauge::of(self.profile_type, quantity.is_rate);
         let mut text = quantity.latest.map(|latest| format!("latest {}, ", gauge.show(latest))).unwrap_or_default();
         let _ = write!(text, "mean {}", gauge.show(quantity.mean));
@@ -112,6 +122,6 @@ impl Values<'_> {
         } else {
             text += &estimate(measured_share, || gauge.show(measured_share * quantity.mean));
         }
-        text + &quantity.marks.clause()
+        text + &self.marks.clause()
     }
 }

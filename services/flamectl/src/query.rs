@@ -1,11 +1,10 @@
 //! `flamectl query`: merges the selected profiles and prints them in one of many formats.
 
-use std::io::{Read, Write};
+use std::io::{BufRead, BufReader, Read, Write};
 use std::path::PathBuf;
 
 use clap::{Args, ColorChoice, ValueEnum};
-use flate2::Compression;
-use flate2::write::GzEncoder;
+use flamestore_model::marks::Marks;
 
 use crate::answer::{Functions, Stacks};
 use crate::client::Client;
@@ -17,29 +16,29 @@ use crate::output::Output;
 use crate::paint::Paint;
 use crate::progress;
 use crate::push::FileOptions;
-use crate::quantity::Quantity;
 use crate::sample_filter::SampleFilter;
 use crate::series::write_json;
 use crate::times::{self, RangeArgs};
 use crate::{profile_type, selector};
 
-pub(crate) mod collapsed;
+mod export;
 mod json;
 pub(crate) mod svg;
 pub(crate) mod table;
 mod tree;
 
+use export::{Export, Format};
+
 /// Default number of nodes in the tree format.
 const TREE_NODES: i64 = 200;
 /// Buffer size for streaming a response.
 const COPY_BYTES: usize = 64 << 10;
-/// Minimum size of a pprof with samples, in bytes.
-const EMPTY_PPROF_BYTES: usize = 5;
 
 /// Show which functions use the most time or memory.
 ///
 /// Merges all selected profiles of the time range. Tables, trees and flame graphs show means over the time with data: a
-/// rate such as cores, or a gauge such as the live heap. The table of a gauge starts with its latest total.
+/// rate such as cores, or a gauge such as the live heap. The table of a gauge starts with its latest total. collapsed,
+/// pprof and dot have the total of a rate, and the mean of a gauge.
 #[derive(Debug, Args)]
 #[command(
     after_help = "Examples:\n  flamectl query checkout --from now-15m\n  flamectl query cpu.pb.gz --file flame.svg"
@@ -79,7 +78,7 @@ pub(crate) struct Query {
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(i64).range(1..))]
     max_nodes: Option<i64>,
 
-    /// Show the sums of the profiles instead of rates and gauges. collapsed, pprof and dot always have sums.
+    /// Show the sums of the profiles instead of rates and gauges.
     #[arg(long)]
     sums: bool,
 
@@ -175,44 +174,49 @@ pub(crate) fn run(client: &Client, args: &Query, color: ColorChoice) -> Result<E
     let selection = Selection { samples: args.samples.clone(), ..Selection::of(client, wanted, range)? };
     let weights = selection.weights(args.sums);
     let cut = |max_nodes: Option<i64>| {
-        let stacks = stacks(client, selection.cut(client, max_nodes, weights)?)?;
-        note_sums(weights, stacks.quantity);
-        note_marks(&selection, stacks.quantity);
+        let stacks = stacks(client, selection.cut(client, max_nodes, weights)?)?.with_marks(client)?;
+        note_sums(weights, stacks.quantity.is_some());
+        note_marks(&selection, stacks.marks);
         Ok::<Stacks, Failure>(stacks)
     };
+    let export = |format: Format| Export { selection: &selection, format, max_nodes: args.max_nodes, weights };
     match form {
-        Form::Pprof => pprof(client, &selection, args.max_nodes, &mut out)?,
+        Form::Pprof => export(Format::Pprof).write(client, &mut out)?,
+        Form::Collapsed => export(Format::Collapsed).write(client, &mut out)?,
+        Form::Dot => export(Format::Dot).write(client, &mut out)?,
         Form::Arrow => {
             copy(client, selection.samples(client)?, &mut out)?;
         }
-        Form::Dot => {
-            let dot = selection.dot(client, args.max_nodes)?;
-            if dot.is_empty() {
-                return Err(selection.nothing(client));
-            }
-            out.write_all(dot.as_bytes())?;
-        }
         Form::Table => {
-            let functions = functions(client, &selection, weights, Naming::Labels)?.with_latest(client)?;
-            note_sums(weights, functions.quantity);
-            note_marks(&selection, functions.quantity);
+            let functions = functions(client, &selection, weights, Naming::Labels)?.with_summary(client)?;
+            note_sums(weights, functions.quantity.is_some());
+            note_marks(&selection, functions.marks);
             table::write(&mut out, &functions, args.limit, paint)?;
+            client.write_mark(&mut out)?;
         }
         Form::Json => {
             let tables = |naming: Naming| {
-                let sums = functions(client, &selection, Weights::Equal, naming)?;
+                let sums =
+                    functions(client, &selection, if args.sums { Weights::Sums } else { Weights::Equal }, naming)?;
                 let means = (weights == Weights::Time).then(|| selection.functions(client, weights, naming));
                 Ok::<_, Failure>(json::Tables { sums, means: means.transpose()? })
             };
-            let by_name = tables(Naming::Names)?;
+            let mut by_name = tables(Naming::Names)?;
             let labelled = by_name.has_anonymous().then(|| tables(Naming::Labels)).transpose()?;
-            note_sums(weights, by_name.means.as_ref().and_then(|means| means.quantity));
+            let has_means = by_name.means.as_ref().is_some_and(|means| means.quantity.is_some());
+            note_sums(weights, has_means);
+            if !has_means {
+                by_name.sums = by_name.sums.with_summary(client)?;
+            }
             write_json(&mut out, &client.marked(json::object(&by_name, labelled.as_ref())))?;
         }
-        Form::Tree => tree::write(&mut out, &cut(Some(args.max_nodes.unwrap_or(TREE_NODES)))?, paint)?,
-        Form::Svg => svg::write(&mut out, &cut(args.max_nodes)?)?,
-        Form::Collapsed => {
-            collapsed::write(&mut out, &stacks(client, selection.exported(client, args.max_nodes)?)?.tree)?;
+        Form::Tree => {
+            tree::write(&mut out, &cut(Some(args.max_nodes.unwrap_or(TREE_NODES)))?, paint)?;
+            client.write_mark(&mut out)?;
+        }
+        Form::Svg => {
+            let stacks = cut(args.max_nodes)?;
+            svg::write(&mut out, &stacks, client.mark().as_deref())?;
         }
     }
     out.finish()?;
@@ -235,44 +239,31 @@ fn stacks(client: &Client, found: Stacks) -> Result<Stacks, Failure> {
 }
 
 /// Says so if the values are sums although rates or gauges were wanted.
-pub(crate) fn note_sums(wanted: Weights, quantity: Option<Quantity>) {
-    if wanted == Weights::Time && quantity.is_none() {
+pub(crate) fn note_sums(wanted: Weights, is_weighted: bool) {
+    if wanted == Weights::Time && !is_weighted {
         note!(
             "flamectl: the server returns no rates and gauges for this query, so the values are sums of all profiles"
         );
     }
 }
 
-fn note_marks(selection: &Selection, quantity: Option<Quantity>) {
-    let Some(quantity) = quantity else { return };
-    for note in selection.notes(quantity.marks) {
+pub(crate) fn note_marks(selection: &Selection, marks: Marks) {
+    for note in selection.notes(marks) {
         note!("flamectl: {note}");
     }
-}
-
-/// Streams a pprof to the output.
-fn pprof(client: &Client, selection: &Selection, max_nodes: Option<i64>, out: &mut Output) -> Result<(), Failure> {
-    let mut gzip = GzEncoder::new(out, Compression::default());
-    if copy(client, selection.pprof(client, max_nodes)?, &mut gzip)? < EMPTY_PPROF_BYTES {
-        return Err(selection.nothing(client));
-    }
-    gzip.finish()?;
-    Ok(())
 }
 
 /// Copies a response and returns its length. Errors of the server and of the output have different exit codes.
 fn copy(client: &Client, response: impl Read, out: &mut impl Write) -> Result<usize, Failure> {
     let waiting = progress::waiting("asking");
-    let mut stream = waiting.wrap_read(response);
-    let mut buffer = vec![0; COPY_BYTES];
+    let mut stream = BufReader::with_capacity(COPY_BYTES, waiting.wrap_read(response));
+    let mut line = Vec::new();
     let mut length = 0;
-    loop {
-        let n = stream.read(&mut buffer).map_err(|e| client.broken_off(&e))?;
-        if n == 0 {
-            break;
-        }
-        length += n;
-        out.write_all(buffer.get(..n).unwrap_or_default())?;
+    // The output to a terminal takes only whole characters.
+    while stream.read_until(b'\n', &mut line).map_err(|e| client.broken_off(&e))? > 0 {
+        length += line.len();
+        out.write_all(&line)?;
+        line.clear();
     }
     waiting.finish_and_clear();
     Ok(length)

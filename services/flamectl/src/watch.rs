@@ -58,7 +58,7 @@ pub(crate) struct Watch {
 
 impl Watch {
     fn weights(&self) -> Weights {
-        if self.sums { Weights::Equal } else { Weights::Time }
+        if self.sums { Weights::Sums } else { Weights::Time }
     }
 }
 
@@ -89,7 +89,7 @@ pub(crate) fn run(client: &Client, args: &Watch, color: ColorChoice) -> Result<E
         out.finish()?;
         if let Some((answer, left_out)) = found {
             profile_type::note_left_out(&left_out);
-            query::note_sums(args.weights(), answer.quantity);
+            query::note_sums(args.weights(), answer.quantity.is_some());
             client.note_truncation();
         }
         shown += 1;
@@ -105,7 +105,7 @@ fn look(client: &Client, wanted: &Wanted, args: &Watch) -> Result<(Functions, Ve
     let until_now = MillisRange { from_ms: now_ms, until_ms: now_ms };
     let range = MillisRange { from_ms: until_now.back_by(args.window).from_ms, until_ms: now_ms };
     let (selection, left_out) = Selection::without_warning(client, wanted.clone(), range.back_by(wanted.back))?;
-    Ok((query::functions(client, &selection, args.weights(), Naming::Labels)?.with_latest(client)?, left_out))
+    Ok((query::functions(client, &selection, args.weights(), Naming::Labels)?.with_summary(client)?, left_out))
 }
 
 fn is_passing(exit: Exit) -> bool {

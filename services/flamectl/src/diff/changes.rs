@@ -9,7 +9,7 @@ use flamestore_model::measure::percent;
 use crate::client::Client;
 use crate::diff::condition::{Condition, What};
 use crate::failure::Failure;
-use crate::merged::Selection;
+use crate::merged::{Selection, Weights};
 
 /// The values of both sides, in the unit of the profile.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -88,6 +88,7 @@ impl Changes {
         &mut self,
         client: &Client,
         sides: [&Selection; 2],
+        weights: Weights,
         conditions: &[Condition],
     ) -> Result<(), Failure> {
         let names = Vec::from_iter(conditions.iter().filter_map(|condition| match &condition.what {
@@ -102,7 +103,7 @@ impl Changes {
         };
         if has_positions || names.iter().any(|name| has_file(name) || selects_others(name)) {
             let labels = TreeLabels::keeping(names.iter().copied().filter(has_file));
-            let [left, right] = sides.map(|side| side.whole(client, Some(&labels)));
+            let [left, right] = sides.map(|side| side.whole(client, Some(&labels), weights));
             *self = Changes::of_stacks([left?, right?].map(Tree::into_shown), &names);
         }
         Ok(())

@@ -23,7 +23,8 @@ For regression>N%, it is 9 too if other functions of a run save at least three t
 fixed time, no --requests, and the verdict does not rest on new or vanished code.
 It is also 9 if the verdict may come from a compiler in the runs, or rests only on Go's scheduler and the kernel.
 
-The other conditions compare plain sums, including noise. If the sides were not profiled equally long, use only pp.
+The other conditions compare plain sums, or the means of a gauge, including noise. If the sides were not profiled
+equally long, use only pp.
 For a benchmark on a steady machine, add 'total>N%': it also fails if all functions are slower alike.
 
   CONDITION = VALUE (> | >= | < | <=) NUMBER [UNIT]

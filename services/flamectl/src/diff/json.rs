@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 use std::collections::HashSet;
-use std::io::{self, Write};
+use std::io;
 
 use flamestore_model::frame::{function_of, split_label};
 use flamestore_report::Report;
@@ -13,16 +13,15 @@ use crate::diff::changes::Pair;
 use crate::diff::verdict::{Outcome, Verdict};
 use crate::merged::Selection;
 
-/// Writes an object with both selections and their totals, the functions of both sides, and the conditions. The
-/// functions with the largest changes are first. The values are sums in the unit in `unit`. The explained comparison
-/// is added if there is one. No name is a label.
-pub(crate) fn write(
-    out: &mut dyn Write,
+/// Returns an object with both selections and their totals, the functions of both sides, and the conditions. The
+/// functions with the largest changes are first. The values are sums, or the means of a gauge, in the unit in `unit`.
+/// The explained comparison is added if there is one. No name is a label.
+pub(crate) fn object(
     compared: &Compared,
     report: Option<&Report>,
     verdicts: &[Verdict],
     is_swapped: bool,
-) -> io::Result<()> {
+) -> io::Result<Value> {
     let whole = compared.changes.whole;
     let side = |selection: &Selection, total: i64| {
         json!({
@@ -56,8 +55,7 @@ pub(crate) fn write(
         report.rename(|name| name.truncate(names.without_label(name).len()));
         object["comparison"] = serde_json::to_value(report)?;
     }
-    serde_json::to_writer_pretty(&mut *out, &object)?;
-    writeln!(out)
+    Ok(object)
 }
 
 /// The names that the profiles have for their functions. Some profilers write them in the form of labels.
@@ -101,9 +99,7 @@ mod tests {
         let compared = compared();
         let conditions = [Condition::parse("* self>20pp").unwrap(), Condition::parse("total>50%").unwrap()];
         let verdicts = judge(&conditions, &compared.changes, Ok(&report()), compared.measure()).unwrap();
-        let mut out = Vec::new();
-        write(&mut out, &compared, None, &verdicts, false).unwrap();
-        golden::check("diff.json", &String::from_utf8(out).unwrap());
+        golden::check("diff.json", &format!("{:#}\n", object(&compared, None, &verdicts, false).unwrap()));
     }
 
     #[test]

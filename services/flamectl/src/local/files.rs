@@ -33,6 +33,8 @@ pub(crate) struct Loaded {
     pub(crate) name: String,
     pub(crate) selector: String,
     pub(crate) range: MillisRange,
+    /// That of the longest file.
+    pub(crate) duration_ms: i64,
     /// The one that was asked for, or that suits the file. `None` is the default of services.
     pub(crate) profile_type: Option<String>,
 }
@@ -93,7 +95,7 @@ pub(crate) fn load(
             1 => file.name.clone(),
             count => format!("{count} files from {}", file.name),
         };
-        loaded.push(Loaded { name, selector, range, profile_type });
+        loaded.push(Loaded { name, selector, range, duration_ms: length_of(side) - GAP_MS, profile_type });
     }
     if let [before, after] = &loaded[..]
         && before.profile_type != after.profile_type

@@ -24,6 +24,8 @@ use crate::times;
 /// only from a duration, which such a file lacks.
 const MAX_STACK_NANOS: i64 = 50_000_000 * MILLISECOND_NANOS;
 const DIFF_BASE_LABEL: &str = "pprof::base";
+/// The start of the comment in a pprof that was saved from a partial answer.
+const INCOMPLETE: &[u8] = b"incomplete: lacks ";
 const HEADING: &str = "Options for files";
 
 /// The facts that a file may lack.
@@ -54,6 +56,7 @@ pub(crate) struct LocalFile {
     pub(crate) binaries: BTreeSet<UnnamedBinary>,
     /// Whether `pprof -diff_base` has written it.
     is_difference: bool,
+    is_incomplete: bool,
 }
 
 impl LocalFile {
@@ -91,6 +94,7 @@ impl LocalFile {
             default_sample_type: String::new(),
             binaries: BTreeSet::new(),
             is_difference: false,
+            is_incomplete: false,
         };
         if file.is_otlp() {
             file.args.profile_type = None;
@@ -115,6 +119,7 @@ impl LocalFile {
             profile.str(profile.default_sample_type).clone_into(&mut file.default_sample_type);
             file.binaries.extend(unnamed_binaries(profile));
             file.is_difference |= profile.labels.iter().any(|label| profile.str(label.key) == DIFF_BASE_LABEL);
+            file.is_incomplete |= profile.text.windows(INCOMPLETE.len()).any(|text| text == INCOMPLETE);
         }
         if file.duration_ms == 0 {
             file.duration_ms = USUAL_DURATION_MS;
@@ -162,6 +167,8 @@ impl LocalFile {
         let difference = self.is_difference.then(|| {
             format!("{name} is a difference, and only its second side is shown: use `flamectl diff BEFORE AFTER`")
         });
-        Ok(rate.into_iter().chain(difference).chain(load).chain(left_out).collect())
+        let incomplete =
+            self.is_incomplete.then(|| format!("{name} is incomplete: it was saved from a partial answer"));
+        Ok(rate.into_iter().chain(difference).chain(incomplete).chain(load).chain(left_out).collect())
     }
 }

@@ -66,7 +66,8 @@ impl Tables {
 }
 
 /// Returns an object with the selection, the total, and the self value and total of each function. The largest self
-/// value is first. The values are sums in the unit in `unit`. Rates or levels are added if the tables have them.
+/// value is first. The values are in the unit in `unit`: sums of a rate, and means of a gauge unless its sums are wanted.
+/// Rates or levels are added if the tables have them.
 pub(crate) fn object(by_name: &Tables, labelled: Option<&Tables>) -> Value {
     let functions = match labelled {
         Some(labelled) => by_name.functions_with_anonymous_of(labelled),
@@ -83,7 +84,7 @@ pub(crate) fn object(by_name: &Tables, labelled: Option<&Tables>) -> Value {
         "total": answer.table.total,
         "functions": functions,
     });
-    if let Some(quantity) = by_name.means.as_ref().and_then(|means| means.quantity) {
+    if let Some(Functions { quantity: Some(quantity), marks, .. }) = &by_name.means {
         object["quantity"] = json!({
             "kind": if quantity.is_rate { "rate" } else { "level" },
             "mean": quantity.mean,
@@ -94,9 +95,11 @@ pub(crate) fn object(by_name: &Tables, labelled: Option<&Tables>) -> Value {
             "measuredAmount": quantity.measured_amount,
             "rangeMean": quantity.range_mean,
         });
-        if !quantity.marks.is_empty() {
-            object["quantity"]["marks"] = json!(Vec::from_iter(quantity.marks.iter()));
+        if !marks.is_empty() {
+            object["quantity"]["marks"] = json!(Vec::from_iter(marks.iter()));
         }
+    } else if !answer.marks.is_empty() {
+        object["marks"] = json!(Vec::from_iter(answer.marks.iter()));
     }
     object
 }

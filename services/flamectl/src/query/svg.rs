@@ -24,8 +24,9 @@ const MIN_WIDTH: f64 = 0.2;
 /// Minimum number of characters of a truncated name.
 const MIN_LETTERS: usize = 3;
 
-/// Writes the image. The colour of a box depends only on the package, so it is the same in all images.
-pub(crate) fn write(out: &mut dyn Write, answer: &Stacks) -> io::Result<()> {
+/// Writes the image. The colour of a box depends only on the package, so it is the same in all images. `mark` says what
+/// the stacks lack.
+pub(crate) fn write(out: &mut dyn Write, answer: &Stacks, mark: Option<&str>) -> io::Result<()> {
     let (tree, shown) = (&answer.tree, answer.values());
     let whole = shown.whole;
     let totals = tree.totals();
@@ -55,6 +56,8 @@ pub(crate) fn write(out: &mut dyn Write, answer: &Stacks) -> io::Result<()> {
     }
     let height = HEAD + (deepest + 1) as f64 * ROW + MARGIN;
     let selection = &answer.selection;
+    let mark = mark.map(|mark| format!("{mark} ")).unwrap_or_default();
+    let title = format!("{mark}{}{}", selection.file.as_ref().unwrap_or(&selection.labels), selection.samples);
     write!(
         out,
         "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n\
@@ -64,7 +67,7 @@ pub(crate) fn write(out: &mut dyn Write, answer: &Stacks) -> io::Result<()> {
          <rect width=\"100%\" height=\"100%\" fill=\"#fff\"/>\n\
          <text x=\"{MARGIN}\" y=\"22\" font-size=\"15\" font-weight=\"bold\">{}</text>\n\
          <text x=\"{MARGIN}\" y=\"42\">{}, {}{}</text>\n",
-        escape(selection.file.as_ref().unwrap_or(&selection.labels)),
+        escape(&title),
         escape(&selection.profile_type.to_string()),
         if selection.file.is_some() { String::new() } else { format!("{}, ", selection.range) },
         escape(&shown.summary()),
@@ -160,7 +163,7 @@ mod tests {
     #[test]
     fn the_picture_is_as_it_was() {
         let mut out = Vec::new();
-        write(&mut out, &stacks()).unwrap();
+        write(&mut out, &stacks(), None).unwrap();
         golden::check("query.svg", &String::from_utf8(out).unwrap());
     }
 

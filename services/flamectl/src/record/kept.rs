@@ -8,6 +8,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use flamestore_flamegraph::TreeLabels;
 use flamestore_flamegraph::collapsed::Lines;
 use flamestore_model::labels::names::PROFILE_NAME;
+use flamestore_model::marks::Marks;
 use flamestore_model::time::MILLISECOND_NANOS;
 use flamestore_model::{Fault, MillisRange};
 use flamestore_record::{Recorded, Stacks};
@@ -100,10 +101,10 @@ impl<'a> OutputFile<'a> {
             let samples = Default::default();
             let selection =
                 merged::Selection { profile_type, short_type: None, labels: selector, range, samples, file: None };
-            Ok::<_, Failure>(answer::Stacks { selection, tree, quantity: None })
+            Ok::<_, Failure>(answer::Stacks { selection, tree, quantity: None, marks: Marks::default() })
         };
         match Ending::of(self.path) {
-            Some(Ending::Svg) => query::svg::write(&mut self.output, &stacks(Some(&TreeLabels::default()))?)?,
+            Some(Ending::Svg) => query::svg::write(&mut self.output, &stacks(Some(&TreeLabels::default()))?, None)?,
             Some(Ending::Collapsed) => write_folded(&mut self.output, &stacks(None)?)?,
             _ => self.output.write_all(&profile.pprof)?,
         }
