@@ -153,7 +153,7 @@ test('pictures are exported as arranged, and stacks as recorded', async ({ page 
     return readFileSync(await (await download).path(), 'utf8');
   };
   // Half of 1,440 pixels, without the gap.
-  expect(await exported(/^SVG/)).toMatch(/runtime\.mallocgc: [\d.]+<\/title><rect x="0" y="20" width="719"/);
+  expect(await exported(/^SVG/)).toMatch(/runtime\.mallocgc: [^<]+<\/title><rect x="0" y="20" width="719"/);
   expect(await exported(/^Collapsed stacks/)).toContain('main.run;cart.Load;runtime.mallocgc ');
 });
 

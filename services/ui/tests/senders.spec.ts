@@ -164,8 +164,8 @@ test('the CPU time of Node.js and Go is one column and one graph', async ({ page
   await expect(page.locator('.totals')).toHaveText(
     '4 services · 1.5 cores CPU time · 1 thread Wall-clock time · 3 KiB Live heap',
   );
-  await page.locator('.marks summary', { hasText: 'Main thread only' }).click();
-  await expect(page.locator('.marks p', { hasText: 'lacks workers' })).toBeVisible();
+  await page.locator('.marks summary', { hasText: 'Threads without stacks' }).click();
+  await expect(page.locator('.marks p', { hasText: 'one frame' })).toBeVisible();
   await expect(page.locator('.services th', { hasText: /CPU|Live heap/ })).toHaveText([
     'CPU time (cores)',
     'Live heap, latest (KiB)',

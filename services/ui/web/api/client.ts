@@ -49,6 +49,11 @@ export class Client {
     return this.queued(path, { headers: { Accept: ACCEPT } }, signal);
   }
 
+  async download(path: string, message: unknown): Promise<Blob> {
+    const headers = { 'Content-Type': 'application/json', Accept: '*/*; reads-partial-headers=true' };
+    return (await this.fetch(path, { method: 'POST', headers, body: JSON.stringify(message) })).blob();
+  }
+
   /** `T` is not checked. It is a type of `answers.ts`, which is generated from those of the server. */
   private queued<T>(path: string, init: RequestInit, signal?: AbortSignal): Promise<T> {
     const send = async () => (await this.fetch(path, { ...init, signal: signal ?? null })).json() as Promise<T>;

@@ -166,6 +166,12 @@ export function selectMerge(selection: Selection): Record<string, unknown> {
   return { ...select(selection), start, end: end - 1 };
 }
 
+/** A selection with its weights, as the graphs, the tables and the files of a page ask for it. */
+function selectStacks(selection: Selection): Record<string, unknown> {
+  if (selection.values) return { ...select(selection), weighted: true };
+  return { ...selectMerge(selection), aggregation: 'TIME_SERIES_AGGREGATION_TYPE_SUM' };
+}
+
 function levels(value: unknown): Levels {
   const graph = fields(value);
   return {
@@ -251,8 +257,7 @@ export class Querier {
   }
 
   private async merge(selection: Selection, options: object, signal?: AbortSignal): Promise<Merged> {
-    const message = selection.values ? { ...select(selection), weighted: true } : selectMerge(selection);
-    const body = await this.ask('SelectMergeStacktraces', { ...message, ...options }, signal);
+    const body = await this.ask('SelectMergeStacktraces', { ...selectStacks(selection), ...options }, signal);
     const answer = fields(body);
     const quantity = fields(answer.quantity);
     const summary = readSummary(quantity.summary);
@@ -303,10 +308,9 @@ export class Querier {
     };
   }
 
-  /** The call graph for Graphviz. */
-  async dot(selection: Selection, signal?: AbortSignal): Promise<string> {
-    const message = { ...selectMerge(selection), format: 'PROFILE_FORMAT_DOT' };
-    return string(fields(await this.ask('SelectMergeStacktraces', message, signal)).dot);
+  /** The file is empty if no sample matches. */
+  file(selection: Selection, format: 'pprof' | 'dot'): Promise<Blob> {
+    return this.client.download('api/v1/export', { selection: selectStacks(selection), format });
   }
 
   async lines(selection: Selection, name: string, signal?: AbortSignal, onlyLargest = false): Promise<Lines> {

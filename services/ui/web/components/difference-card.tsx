@@ -1,5 +1,6 @@
 import type { ComponentChildren } from 'preact';
-import { amountsOfEach, type Comparison, unitOfSides } from '../api/comparison';
+import { missing } from '../api/client';
+import { amountsOfEach, basisOf, type Comparison, unitOfSides } from '../api/comparison';
 import { isSparse } from '../api/quantities';
 import type { Selection } from '../api/querier';
 import { FindingLink } from '../finding/link';
@@ -28,7 +29,7 @@ async function load(left: Selection, right: Selection, nodes: number, signal: Ab
   const loadFactor = breakdown?.isLoad ? breakdown.rest.after / breakdown.rest.before : 1;
   const { before, after } = amountsOfEach(comparison);
   const graph = weighted({ ...sums, loadFactor }, before / (leftTotal || 1), after / (rightTotal || 1));
-  return { comparison, graph, sums, kinds: origins && kindsOf(origins), left, right };
+  return { comparison, graph, sums, kinds: origins && kindsOf(origins), left, right, lacks: missing.get(signal) };
 }
 
 export type Difference = Awaited<ReturnType<typeof load>>;
@@ -134,7 +135,7 @@ interface GraphProps {
 
 export function DifferenceGraph({ difference, kinds, service, table }: GraphProps) {
   const { params } = location.value;
-  const { comparison, graph, sums, left, right } = difference;
+  const { comparison, graph, sums, left, right, lacks } = difference;
   return (
     <>
       <UnnamedFrames graph={sums} selection={left} side="left" />
@@ -155,11 +156,11 @@ export function DifferenceGraph({ difference, kinds, service, table }: GraphProp
         tools={(picture) => (
           <ExportMenu
             graph={graph}
-            sums={async () => sums}
             selection={right}
             baseline={left}
-            unit={comparison.type.unit}
-            name={`${service || 'all'}-difference`}
+            unit={unitOfSides(comparison)}
+            title={`${service || 'all services'}, difference of ${comparison.type.title} ${basisOf(comparison)}`}
+            lacks={lacks}
             picture={picture}
           />
         )}

@@ -1,29 +1,11 @@
 import { useState } from 'preact/hooks';
 import type { Selection } from '../api/querier';
 import { credential, curl, flamectl } from '../commands';
-import type { FlameGraph } from '../flame/graph';
-import type { Unit } from '../query/profile-type';
+import type { Form, Shown } from '../export';
 import { location } from '../state/location';
-import { look } from '../state/look';
-import { preferences, scheme, setPreferences } from '../state/session';
+import { preferences, setPreferences } from '../state/session';
 import { copy } from './frame-actions';
-import type { Picture } from './graph-panel';
 import { Popover } from './popover';
-
-interface Props {
-  graph: FlameGraph;
-  /** Loads the graph with the stored sums, if `graph` shows levels or costs. */
-  sums?(): Promise<FlameGraph>;
-  /** Absent for graphs that are not from a query. */
-  selection?: Selection;
-  /** Of a difference: the selection that the other is compared with. */
-  baseline?: Selection;
-  unit: Unit;
-  name: string;
-  picture: Picture;
-}
-
-type Form = 'png' | 'svg' | 'pprof' | 'collapsed' | 'speedscope' | 'dot' | 'csv';
 
 const FORMS: readonly { form: Form; title: string; detail: string; query?: true; single?: true }[] = [
   { form: 'png', title: 'PNG', detail: 'The graph as a picture' },
@@ -41,7 +23,7 @@ function isNarrowed({ filter = {}, callSite = [], profiles = [], spans = [], tra
 }
 
 /** Files of what is shown, and commands that ask for the same. */
-export function ExportMenu(props: Props) {
+export function ExportMenu(props: Shown) {
   const { selection, baseline, graph } = props;
   const narrowed = [selection, baseline].some((one) => one && isNarrowed(one));
   const [state, setState] = useState('');
@@ -56,17 +38,7 @@ export function ExportMenu(props: Props) {
   const save = (form: Form) =>
     act(async () => {
       const { save } = await import('../export');
-      const { graph: arranged, focus, colorBy } = props.picture;
-      const options = {
-        width: Math.max(1200, window.innerWidth),
-        colorBy,
-        scheme: scheme.value,
-        upwards: look().upwards,
-        focus,
-      };
-      // Pictures show the graph as it is arranged. Other files hold the real stacks.
-      const shown = form === 'png' || form === 'svg' ? { ...props, graph: arranged } : props;
-      return `Saved ${await save(form, shown, options)}`;
+      return `Saved ${await save(form, props)}`;
     });
   const copied = (what: 'curl' | 'flamectl') =>
     act(async () => {
@@ -86,7 +58,6 @@ export function ExportMenu(props: Props) {
               </button>
             ),
           )}
-          {selection && <p class="quiet">Files of stacks have the sums of the profiles that start in the range.</p>}
           {selection && (
             <div class="row">
               <button type="button" onClick={copied('curl')}>

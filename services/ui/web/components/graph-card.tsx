@@ -1,5 +1,6 @@
 import type { ComponentChildren } from 'preact';
 import { useEffect } from 'preact/hooks';
+import { missing } from '../api/client';
 import { markedTitle } from '../api/marks';
 import { isIncomplete, isOneProfile, type Series, type SeriesSummary } from '../api/quantities';
 import { isRequest, type MergedGraph, narrowsStacks, type Selection } from '../api/querier';
@@ -149,7 +150,8 @@ export function GraphCard({
       groups: glance && instancesWithGraph(selection),
     };
     const { graph, table, origins, groups } = await querier.graphAndTable(selection, options, signal);
-    return { graph, table, groups, kinds: origins.length > 0 ? kindsOf(origins) : undefined, shown: selection };
+    const kinds = origins.length > 0 ? kindsOf(origins) : undefined;
+    return { graph, table, groups, kinds, shown: selection, lacks: missing.get(signal) };
   });
   const withoutKinds = answer.stale || answer.data?.kinds ? undefined : answer.data?.graph;
   const laterKinds = useKinds([answer.data?.shown ?? selection], withoutKinds);
@@ -169,7 +171,7 @@ export function GraphCard({
   return (
     <section class="card" aria-label={cardTitle}>
       <Answer of={answer}>
-        {({ graph, table, groups, shown }) =>
+        {({ graph, table, groups, shown, lacks }) =>
           empty && isEmpty(graph) ? (
             empty
           ) : (
@@ -233,10 +235,10 @@ export function GraphCard({
                 tools={(picture) => (
                   <ExportMenu
                     graph={graph}
-                    selection={{ ...shown, values: undefined }}
-                    {...(shown.values && { sums: () => querier.graphByName({ ...shown, values: undefined }, nodes) })}
-                    unit={type.unit}
-                    name={`${name}-${type.title}`}
+                    selection={shown}
+                    unit={unitOfValues(graph.meaning, type)}
+                    title={`${name}, ${type.title}`}
+                    lacks={lacks}
                     picture={picture}
                   />
                 )}

@@ -52,7 +52,15 @@ function FileGraph({ adhoc, id, file }: { adhoc: Adhoc; id: string; file: AdhocP
         details={isSingle ? details : undefined}
         lead={ownCode(true)}
         summary={ownCode(false)}
-        tools={(picture) => <ExportMenu graph={graph} unit={unit} name={file.name || 'difference'} picture={picture} />}
+        tools={(picture) => (
+          <ExportMenu
+            graph={graph}
+            functions={file.functions}
+            unit={unit}
+            title={file.name || 'difference'}
+            picture={picture}
+          />
+        )}
         table={(text) => (
           <GraphFunctions
             exact={file.functions}

@@ -2,8 +2,8 @@ import { expect, test } from 'vitest';
 import { windowOf } from './blocks';
 import { type ColorBy, changesOf, ofChange, palette } from './colors';
 import { fillLine } from './draw';
-import { svg } from './export';
 import type { FlameGraph } from './graph';
+import { svg } from './picture';
 import { search } from './search';
 import { graphOf, type Stacks } from './stacks.fixture';
 
@@ -72,14 +72,17 @@ test('narrow frames have the colours of their packages', () => {
   expect([where(line[0] ?? 0).length, where(line[WIDTH - 1] ?? 0).length]).toEqual([250, 750]);
 });
 
-test('a picture has a block for each pixel of narrow frames', () => {
+test('a picture has a block for each pixel of narrow frames', async () => {
   const options = {
     width: WIDTH,
     colorBy: 'package',
     scheme: 'light',
     upwards: false,
     focus: 0,
+    found: undefined,
+    heading: [],
+    describe: String,
   } as const;
-  const picture = svg(graphOf(callees(8000)), options).join('');
+  const picture = await svg(graphOf(callees(8000)), options).text();
   expect(picture.match(/<rect x="\d+" y="40" width="1"/g)).toHaveLength(WIDTH);
 });
