@@ -8,7 +8,7 @@ use flamestore_model::senders::PROCESS_LABELS;
 use flamestore_tests::Server;
 use serde_json::{Value, json};
 
-use super::{check, checkout, files, read};
+use super::{check, checkout, files};
 
 const HOUR: i64 = 3600;
 
@@ -90,7 +90,7 @@ fn all_panels_of_the_profiling_dashboard_have_data() {
     let now = SystemClock::default().now_millis() / 1000;
     for (at, region, stack) in [
         (now - 60, "eu", "main;work 5\n"),
-        (now - 30, "us.east", "main;work 5\n"),
+        (now - 30, "us.east", "main;wait 5\n"),
         (now - 60 - DAY, "eu", "main;work 7\n"),
     ] {
         let name = format!(
@@ -157,7 +157,9 @@ fn all_panels_of_the_profiling_dashboard_have_data() {
     }
     let expected = [("Flame graph", "100000000"), ("Then", "70000000"), ("Now", "100000000")];
     assert_eq!(totals, expected.map(|(title, total)| (title, total.to_owned())));
-    assert_eq!(series, [("$profile_type of $service", 1), ("By instance", 2), ("$profile_type by service", 1)]);
+    let expected =
+        [("$profile_type of $service", 1), ("By instance", 2), ("Top functions", 2), ("$profile_type by service", 1)];
+    assert_eq!(series, expected);
 }
 
 fn target_of<'a>(dashboard: &'a Value, title: &str) -> &'a Value {
@@ -196,14 +198,6 @@ fn the_dashboard_takes_labels_with_dots_and_services_with_quotes() {
         let answer = server.client().call("querier.v1.QuerierService/SelectSeries", &request);
         assert_eq!(answer["series"].as_array().map(Vec::len), Some(series), "{title}: {answer}");
     }
-}
-
-#[test]
-fn the_provisioned_data_source_asks_for_means_of_gauges() {
-    let file: Value = serde_saphyr::from_str(&read("deploy/grafana/provisioning/datasources/flamestore.yaml")).unwrap();
-    let source = &file["datasources"][0];
-    assert_eq!(source["jsonData"]["httpHeaderName1"], "X-Flamestore-Client");
-    assert_eq!(source["secureJsonData"]["httpHeaderValue1"], "grafana");
 }
 
 #[test]

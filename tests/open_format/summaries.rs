@@ -48,7 +48,7 @@ fn costs(client: &Client, by: &str, from: i64) -> Result<(Value, u64), String> {
     Ok((rows.into(), blocks_read(&response)))
 }
 
-fn blocks_read(response: &http::Response<Vec<u8>>) -> u64 {
+pub(crate) fn blocks_read(response: &http::Response<Vec<u8>>) -> u64 {
     let stats = response.headers()["x-flamestore-query-stats"].to_str().unwrap();
     stats.trim_start_matches("blocks=").split(',').next().unwrap().parse().unwrap()
 }
@@ -228,6 +228,25 @@ fn assert_samples_have_expired(client: &Client) {
         assert_eq!(export(format).unwrap().headers()["x-flamestore-missing-kinds"], "expired-profiles", "{format}");
     }
     assert_eq!(export("arrow").unwrap().status(), 503);
+}
+
+#[test]
+fn series_by_function_have_expired_profiles_in_other_and_say_so() {
+    let bucket = bucket("1-only");
+    let server = start(&bucket, &[EXPIRE, KEEP_SUMMARIES]);
+    let request = json!({
+        "profileTypeID": "process_cpu:cpu:nanoseconds:cpu:nanoseconds", "labelSelector": "{}",
+        "start": START * 1000, "end": END * 1000, "step": 3600, "groupBy": ["function"],
+    });
+    let answer = server.client().call("querier.v1.QuerierService/SelectSeries", &request);
+    let [series] = &answer["series"].as_array().expect("series")[..] else { panic!("{answer}") };
+    let labels = json!([
+        {"name": "flamestore_incomplete", "value": "lacks expired profiles (only their summaries remain)"},
+        {"name": "function", "value": "other"},
+    ]);
+    assert_eq!(series["labels"], labels);
+    let total: f64 = series["points"].as_array().unwrap().iter().map(|point| point["value"].as_f64().unwrap()).sum();
+    assert_eq!(total, 12.0 * 7200e9);
 }
 
 #[test]

@@ -5,6 +5,7 @@
 pub mod annotation;
 pub mod completeness;
 pub mod cost;
+pub mod dropped;
 pub mod fault;
 pub mod filter;
 pub mod frame;
@@ -19,6 +20,7 @@ pub mod native;
 mod packed_labels;
 pub mod parameter;
 pub mod profile_type;
+pub mod profilers;
 pub mod query_text;
 pub mod re2;
 pub mod reads;
@@ -55,7 +57,7 @@ pub use select::{
 };
 pub use selector::{MatchOp, Matcher, Selector};
 pub use short_types::TypeWanted;
-pub use stacks::{FrameFilter, FramePatterns, FrameVerdict, StackFilter};
+pub use stacks::{FrameFilter, FramePatterns, FrameVerdict, LeafFrame, StackFilter};
 pub use tenant::TenantId;
 pub use time::{MillisRange, TimeRange};
 pub use unit::Unit;

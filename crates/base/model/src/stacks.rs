@@ -39,10 +39,28 @@ impl StackFilter {
         self.call_site.is_empty() && self.frames.wants_all()
     }
 
-    /// Whether it has a label such as `load (orders.py)`, so that the names of frames are not enough to evaluate it.
+    /// Whether it has a file, as in `load (orders.py)`, so that the names of frames are not enough to evaluate it.
     pub fn needs_files(&self) -> bool {
-        let FrameFilter { include, exclude, .. } = &self.frames;
-        !include.labels.is_empty() || !exclude.labels.is_empty() || self.call_site.iter().any(|name| may_be_label(name))
+        let FrameFilter { patterns, include, exclude } = &self.frames;
+        !include.labels.is_empty()
+            || !exclude.labels.is_empty()
+            || patterns.leaves.iter().any(|leaf| leaf.file.is_some())
+            || self.call_site.iter().any(|name| may_be_label(name))
+    }
+}
+
+/// A frame in which stacks end. Unlike a name that a user gives, it never matches the frames of another function.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LeafFrame {
+    /// Its [name in a graph](shown_name).
+    pub name: String,
+    /// Its [stable file](Frame::stable_file). `None` matches any file.
+    pub file: Option<String>,
+}
+
+impl LeafFrame {
+    fn matches(&self, frame: Frame<'_>) -> bool {
+        self.name == shown_name(frame.name) && self.file.as_ref().is_none_or(|file| *file == frame.stable_file())
     }
 }
 
@@ -55,10 +73,13 @@ pub struct FramePatterns {
     /// Regular expressions, found anywhere in a name.
     pub include_regex: Vec<String>,
     pub exclude_regex: Vec<String>,
+    /// If there are any, the last frame of a stack must be one of them. Clients cannot set them.
+    #[serde(default)]
+    pub leaves: Vec<LeafFrame>,
 }
 
-/// A filter on the frames of a stack. A stack matches if every included pattern matches one of its functions and no
-/// excluded pattern does. Matching stacks are kept whole.
+/// A filter on the frames of a stack. A stack matches if every included pattern matches one of its functions, no
+/// excluded pattern does, and it ends in a wanted leaf. Matching stacks are kept whole.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(try_from = "FramePatterns", into = "FramePatterns")]
 pub struct FrameFilter {
@@ -87,7 +108,7 @@ impl FrameFilter {
     /// # Errors
     /// `Invalid`: too many or too long patterns, or one that is no regular expression.
     pub fn new(mut patterns: FramePatterns) -> Result<Self, Fault> {
-        let FramePatterns { include, exclude, include_regex, exclude_regex } = &mut patterns;
+        let FramePatterns { include, exclude, include_regex, exclude_regex, leaves: _ } = &mut patterns;
         for name in include.iter_mut().chain(exclude.iter_mut()) {
             *name = selecting_name(name).into_owned();
         }
@@ -123,23 +144,32 @@ impl FrameFilter {
         &self.patterns
     }
 
+    /// Narrows the filter to the stacks that end in one of these frames.
+    #[must_use]
+    pub fn ending_in(mut self, leaves: Vec<LeafFrame>) -> Self {
+        self.patterns.leaves = leaves;
+        self
+    }
+
     /// Whether the filter matches every stack.
     pub fn wants_all(&self) -> bool {
-        self.include.is_empty() && self.exclude.is_empty()
+        self.include.is_empty() && self.exclude.is_empty() && self.patterns.leaves.is_empty()
     }
 
     /// The verdict on a stack without frames.
     pub fn no_frames(&self) -> FrameVerdict {
         let required = self.include.whole.len() + self.include.regex.as_ref().map_or(0, RegexSet::len);
         let missing = if required >= MAX_REQUIRED_FRAMES { u64::MAX } else { (1 << required) - 1 };
-        FrameVerdict { missing, excluded: false }
+        FrameVerdict { missing, excluded: false, has_wanted_leaf: self.patterns.leaves.is_empty() }
     }
 
     /// The contribution of one function to the verdict.
     pub fn judge(&self, frame: Frame<'_>) -> FrameVerdict {
+        let leaves = &self.patterns.leaves;
         FrameVerdict {
             missing: self.no_frames().missing & !self.include.matching(frame),
             excluded: self.exclude.holds(frame),
+            has_wanted_leaf: leaves.is_empty() || leaves.iter().any(|leaf| leaf.matches(frame)),
         }
     }
 }
@@ -163,18 +193,23 @@ pub struct FrameVerdict {
     /// A bit for each included pattern that has not matched.
     missing: u64,
     excluded: bool,
+    has_wanted_leaf: bool,
 }
 
 impl FrameVerdict {
-    /// Combines both.
+    /// Appends the frames that the last one calls.
     #[must_use]
-    pub fn and(self, other: FrameVerdict) -> FrameVerdict {
-        FrameVerdict { missing: self.missing & other.missing, excluded: self.excluded || other.excluded }
+    pub fn and(self, callees: FrameVerdict) -> FrameVerdict {
+        FrameVerdict {
+            missing: self.missing & callees.missing,
+            excluded: self.excluded || callees.excluded,
+            has_wanted_leaf: callees.has_wanted_leaf,
+        }
     }
 
     /// Whether a stack with these frames matches.
     pub fn wanted(self) -> bool {
-        self.missing == 0 && !self.excluded
+        self.missing == 0 && !self.excluded && self.has_wanted_leaf
     }
 }
 
@@ -259,6 +294,7 @@ mod tests {
             exclude: list(exclude),
             include_regex: list(include_regex),
             exclude_regex: list(exclude_regex),
+            leaves: Vec::new(),
         })
         .unwrap()
     }
@@ -286,6 +322,18 @@ mod tests {
         assert!(wants(&f, &["price (shop.py:7)"]) && wants(&f, &["price (shop.py:9)", "log (b.py:1)"]));
         assert!(!wants(&f, &["price (shop.py:7)", "log (a.py:1)"]) && !wants(&f, &["prices (shop.py:7)"]));
         assert!(!wants(&filter(&["price (shop.py:7)"], &[], &[], &[]), &["price (shop.py:9)"]));
+    }
+
+    #[test]
+    fn a_leaf_matches_only_the_last_frame_by_its_name_in_a_graph() {
+        let leaf = |name: &str| vec![LeafFrame { name: name.to_owned(), file: None }];
+        let price = filter(&[], &["gc"], &[], &[]).ending_in(leaf("Cart.price"));
+        assert!(wants(&price, &["main", "Cart.price"]) && wants(&price, &["Cart.price", "tax", "Cart.price_[j]"]));
+        assert!(!wants(&price, &["Cart.price", "tax"]) && !wants(&price, &[]));
+        assert!(!wants(&price, &["Cart.price:7"]), "a line has its own row in the table");
+        assert!(!wants(&price, &["gc", "Cart.price"]), "the other conditions still hold");
+        let unnamed = FrameFilter::default().ending_in(leaf("[python3]"));
+        assert!(!unnamed.wants_all() && wants(&unnamed, &["serve", "python3+0x1"]));
     }
 
     #[test]

@@ -5,8 +5,8 @@ use flamestore_contract::{
 };
 use flamestore_model::labels::names::SAMPLING_PERIOD;
 use flamestore_model::{
-    Fault, FrameFilter, FramePatterns, LabelQuery, LabelsWanted, MatchOp, Matcher, ProfileId, ProfileType, Select,
-    Selector, SpanQuery, StackFilter, TimeRange, TreeQuery,
+    Fault, FrameFilter, FramePatterns, LabelQuery, LabelsWanted, LeafFrame, MatchOp, Matcher, ProfileId, ProfileType,
+    Select, Selector, SpanQuery, StackFilter, TimeRange, TreeQuery,
 };
 use flamestore_proto::flamestore::internal::v1 as wire;
 use wire::query::Kind;
@@ -87,6 +87,11 @@ fn add_filter(query: &TreeQuery, message: &mut wire::Query) {
     message.exclude = patterns.exclude;
     message.include_regex = patterns.include_regex;
     message.exclude_regex = patterns.exclude_regex;
+    if !patterns.leaves.is_empty() {
+        let frames = patterns.leaves.into_iter().map(|LeafFrame { name, file }| wire::leaves::Frame { name, file });
+        message.leaves = Some(wire::Leaves { kind: message.kind, frames: frames.collect() });
+        message.kind = Kind::WithLeaves.into();
+    }
 }
 
 fn matcher_to_wire(matcher: &Matcher) -> wire::Matcher {
@@ -96,7 +101,9 @@ fn matcher_to_wire(matcher: &Matcher) -> wire::Matcher {
 pub fn from_wire(mut query: wire::Query) -> Result<Query, Fault> {
     let steps = std::mem::take(&mut query.steps);
     let more_points = query.more_points.take();
-    let kind = query.kind();
+    let kind = query.leaves.as_ref().map_or(query.kind(), wire::Leaves::kind);
+    let leaves = query.leaves.take().unwrap_or_default().frames;
+    let leaves = leaves.into_iter().map(|wire::leaves::Frame { name, file }| LeafFrame { name, file }).collect();
     let uncached = query.uncached;
     let origins = query.origins;
     let files = query.files;
@@ -106,7 +113,7 @@ pub fn from_wire(mut query: wire::Query) -> Result<Query, Fault> {
     let tree = |query: wire::Query, select| {
         let wire::Query { call_site, include, exclude, include_regex, exclude_regex, some_labels, label_names, .. } =
             query;
-        let frames = FrameFilter::new(FramePatterns { include, exclude, include_regex, exclude_regex })?;
+        let frames = FrameFilter::new(FramePatterns { include, exclude, include_regex, exclude_regex, leaves })?;
         Ok::<_, Fault>(TreeQuery {
             select,
             stacks: StackFilter { call_site, frames },
@@ -151,7 +158,7 @@ pub fn from_wire(mut query: wire::Query) -> Result<Query, Fault> {
             Query::Quantities(QuantityQuery { points: tree(query, select)?, steps: unpack(&steps)?, more, share })
         }
         Kind::Samples => Query::Samples(tree(query, select)?),
-        Kind::Unspecified => return Err(malformed("a kind of query")),
+        Kind::Unspecified | Kind::WithLeaves => return Err(malformed("a kind of query")),
     })
 }
 
@@ -314,6 +321,17 @@ mod tests {
             assert_eq!(format!("{back:?}"), format!("{asked:?}"));
         }
         assert!(from_wire(wire::Query::default()).is_err());
+    }
+
+    #[test]
+    fn a_query_with_leaves_is_refused_by_a_process_that_does_not_know_them() {
+        let leaf = |file: Option<&str>| LeafFrame { name: "load".into(), file: file.map(str::to_owned) };
+        let mut points = TreeQuery { timed: true, ..query() };
+        points.stacks.frames = points.stacks.frames.ending_in(vec![leaf(None), leaf(Some("")), leaf(Some("a.py"))]);
+        let asked = Query::Points(points);
+        let message = to_wire(&asked).unwrap();
+        assert_eq!(format!("{:?}", from_wire(message.clone()).unwrap()), format!("{asked:?}"));
+        assert!(from_wire(wire::Query { leaves: None, ..message }).is_err());
     }
 
     #[test]

@@ -4,6 +4,7 @@
 //! ([`NamesWithOrigins`]). Merges, caches and transfers treat these longer names as text. [`Tree::with_origins`] ends that.
 
 mod labelled;
+mod leaves;
 mod listed;
 mod names;
 
@@ -16,6 +17,7 @@ use hashbrown::HashMap;
 
 use crate::tree::Tree;
 pub use labelled::TreeLabels;
+pub use leaves::LeafFunction;
 pub use listed::ListedOrigin;
 pub(crate) use names::profiled_program;
 pub use names::{NamesWithOrigins, may_need_files, stacks_with_value};

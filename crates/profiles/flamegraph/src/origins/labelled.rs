@@ -47,6 +47,14 @@ impl Tree {
         self.renamed(|text| with_label(text, &labels)).unwrap_or(self)
     }
 
+    /// Returns the label that [`Tree::into_labels`] gives to each name, if the tree is alone in its answer.
+    pub(super) fn name_labels(&self) -> Vec<Cow<'_, str>> {
+        let labels = TreeLabels::default();
+        self.add_functions_to(&labels);
+        let labels = labels.0.lock();
+        (0..self.names.len() as u32).map(|id| only_label(self.names.get(id), &labels)).collect()
+    }
+
     /// Returns false if no function has a file, so that none gets a label.
     fn add_functions_to(&self, labels: &TreeLabels) -> bool {
         let texts = (0..self.names.len() as u32).map(|id| self.names.get(id));

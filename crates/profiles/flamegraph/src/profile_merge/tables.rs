@@ -194,7 +194,7 @@ impl View<'_> {
         if lines.is_empty() {
             return filter.judge(Frame::named(&self.unsymbolized_name(location)));
         }
-        lines.iter().fold(filter.no_frames(), |all, line| all.and(filter.judge(self.frame(line))))
+        lines.iter().rev().fold(filter.no_frames(), |all, line| all.and(filter.judge(self.frame(line))))
     }
 
     fn frame(&self, line: &Line) -> Frame<'_> {

@@ -163,7 +163,39 @@ fn any_dataset() -> impl Strategy<Value = Vec<(Vec<Frame>, i64)>> {
     prop::collection::vec((prop::collection::vec(frame, 1..5), 0..100_i64), 1..12)
 }
 
+/// The labels of the first two files have the same end, and the names without a file have several stored forms.
+fn any_leaves() -> impl Strategy<Value = Vec<(Vec<Frame>, i64)>> {
+    let files = ["get@/srv/shop/queue.py", "get@/usr/lib/python3.12/queue.py", "get@/srv/blog/views.py", HANDLER];
+    let names = [&files[..], &["get", "Cart.add_[j]", "Cart.add_[i]", "python3+0x1", "python3+0x2", "other"]].concat();
+    let line = prop::sample::select(names).prop_map(|name| (name.to_owned(), 0));
+    let frame = prop::collection::vec(line, 1..3).prop_map(|lines| Frame { lines, address: 0, mapping: None });
+    prop::collection::vec((prop::collection::vec(frame, 1..4), 0..100_i64), 1..12)
+}
+
 proptest! {
+    #[test]
+    fn the_leaves_of_a_function_select_its_self_value_in_the_table(samples in any_leaves(), count in 1..8_usize) {
+        let mut dataset = Dataset::default();
+        for (stack, value) in samples {
+            dataset.sample(&stack, value);
+        }
+        let mut merger = TreeMerger::default();
+        merger.find_origins_and_add(&dataset.symbols, "shop", &dataset.values, &StackFilter::default());
+        let mut found = Vec::new();
+        for function in merger.finish().largest_leaves(count) {
+            let frames = FrameFilter::default().ending_in(function.frames);
+            let wanted = wanted_stacks(&dataset.symbols, &StackFilter { frames, ..StackFilter::default() });
+            let stacks = dataset.values.iter().zip(wanted).filter(|(_, is_wanted)| *is_wanted);
+            found.push((function.label, stacks.map(|(value, _)| value).sum::<i64>()));
+        }
+        let table = FunctionTable::of(&labelled(&dataset, &StackFilter::default()).into_shown());
+        let mut expected = Vec::from_iter(table.rows.into_iter().map(|row| (row.name, row.self_value)));
+        expected.retain(|(name, value)| *value > 0 && name != "other");
+        expected.sort_by_key(|(name, value)| (-value, name.clone()));
+        expected.truncate(count);
+        prop_assert_eq!(found, expected);
+    }
+
     #[test]
     fn labelled_functions_add_up_to_those_of_their_name(samples in any_dataset()) {
         let mut dataset = Dataset::default();
