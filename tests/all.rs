@@ -3,6 +3,7 @@
 mod advice;
 mod api;
 mod buckets;
+mod clients;
 mod cluster;
 mod compat;
 mod containers;

@@ -15,7 +15,7 @@ pub(crate) mod lived;
 mod parquet_java;
 mod reader;
 mod spark;
-mod summaries;
+pub(crate) mod summaries;
 
 const LIMIT: Duration = Duration::from_secs(300);
 
