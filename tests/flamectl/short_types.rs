@@ -116,15 +116,19 @@ fn two_profilers_compete_only_for_the_pods_that_both_have_seen() {
 }
 
 #[test]
-fn ebpf_or_the_recorder_beside_another_profiler_of_the_same_type_is_marked() {
-    for [first, second] in [["web/of-ebpf", "web"], ["web/recorded", "web"], ["web/recorded", "web/of-ebpf"]] {
+fn ebpf_or_the_recorder_beside_another_profiler_of_the_same_type_counts_once_and_is_marked_without_pods() {
+    for [first, second] in [["web/of-ebpf", "web"], ["web/recorded", "web"]] {
         let fleet = Fleet::start();
         let marks = || get(&fleet, "/api/v1/costs?", "cpu{}", 0..10)["marks"].to_string();
-        push(&fleet, first, GO_CPU, 0..10, "work", CORE);
-        push(&fleet, "other", GO_CPU, 0..10, "work", CORE);
+        push(&fleet, first, GO_CPU, 0..10, "outside", CORE);
+        push(&fleet, "other", GO_CPU, 0..10, "work", 2 * CORE);
         assert!(!marks().contains("two-profilers"), "{first}");
-        push(&fleet, second, GO_CPU, 0..10, "work", CORE);
+        push(&fleet, second, GO_CPU, 0..10, "inside", CORE);
         assert!(marks().contains("two-profilers"), "{first} and {second}");
+        assert_eq!(costs(&fleet, "cpu{}", 0..10).0, json!([["work", 200], ["inside", 100]]));
+        assert_eq!(get(&fleet, "/api/v1/query?", "cpu{}", 0..10)["flamebearer"]["numTicks"], 1800 * CORE);
+        let ran = fleet.run(0..10, &["query", "web", "-o", "collapsed"]);
+        assert_eq!(words(&ran), format!("inside {}\n", 600 * CORE), "{ran:?}");
     }
 }
 

@@ -17,6 +17,8 @@ pub enum Missing {
     LostDisk,
     /// Blocks of the time were deleted before their retention, for a full disk or a size limit.
     DeletedForSpace,
+    /// Some samples have lost a label by which the query selects or groups.
+    DroppedLabel,
     /// The lookup of names for native code has failed.
     Names,
     /// Only summaries remain of a time, and they cannot answer the query.
@@ -32,12 +34,13 @@ pub enum Missing {
 }
 
 impl Missing {
-    const FIXED: [Missing; 10] = [
+    const FIXED: [Missing; 11] = [
         Missing::Bucket,
         Missing::Block,
         Missing::LostBlock,
         Missing::LostDisk,
         Missing::DeletedForSpace,
+        Missing::DroppedLabel,
         Missing::Names,
         Missing::ExpiredProfiles,
         Missing::History,
@@ -60,6 +63,7 @@ impl Missing {
             Missing::Bucket => "bucket",
             Missing::Block => "block",
             Missing::LostBlock | Missing::LostDisk | Missing::DeletedForSpace => "lost",
+            Missing::DroppedLabel => "dropped-label",
             Missing::Names => "names",
             Missing::ExpiredProfiles => "expired-profiles",
             Missing::History => "history",
@@ -77,6 +81,7 @@ impl Missing {
             Missing::LostBlock => "a lost block",
             Missing::LostDisk => "the last profiles of a lost ingester",
             Missing::DeletedForSpace => "profiles that were deleted for space",
+            Missing::DroppedLabel => "a label that was dropped at a limit",
             Missing::Names => "names of native code",
             Missing::ExpiredProfiles => "expired profiles (only their summaries remain)",
             Missing::History => "expired profiles that no summary has",
@@ -92,14 +97,19 @@ impl Missing {
     }
 
     fn is_loss(&self) -> bool {
-        matches!(self, Missing::LostBlock | Missing::LostDisk | Missing::DeletedForSpace)
+        matches!(self, Missing::LostBlock | Missing::LostDisk | Missing::DeletedForSpace | Missing::DroppedLabel)
     }
 
     /// Whether all profiles of a query may be in the missing part, and not only the last ones before a crash.
     pub fn may_be_everything(&self) -> bool {
         match self {
             Missing::Process(name) => !name.starts_with(NEWEST),
-            other => matches!(other, Missing::Bucket | Missing::Block | Missing::LostBlock | Missing::DeletedForSpace),
+            Missing::Bucket
+            | Missing::Block
+            | Missing::LostBlock
+            | Missing::DeletedForSpace
+            | Missing::DroppedLabel => true,
+            _ => false,
         }
     }
 }

@@ -72,12 +72,13 @@ impl Mark {
                PyTorch. Python's profilers report too little on an idle machine, and too much on a busy one, where threads \
                wait for a core.",
     };
-    pub const MAIN_THREAD: Mark = Mark {
+    pub const OTHER_THREADS: Mark = Mark {
         bit: 7,
         id: "main-thread",
-        title: "Main thread only",
+        title: "Threads without stacks",
         names_type: false,
-        text: "The CPU time of the Node.js SDK lacks workers and background threads.",
+        text: "The Node.js SDK has the right total. But the CPU time of workers and background threads is one frame, Non JS \
+               threads activity, and much of that of the main thread can be on the frame (idle).",
     };
     pub const PART_OF_RANGE: Mark = Mark {
         bit: 8,
@@ -98,8 +99,8 @@ impl Mark {
         id: "two-profilers",
         title: "Two profilers",
         names_type: false,
-        text: "A service has profiles of eBPF, OpenTelemetry or flamectl record, and of another profiler. Work that both \
-               have seen counts twice. Select one of them by the label otel.scope.name.",
+        text: "The labels or the summaries do not tell whether two profilers of a service have seen the same processes, so \
+               the figures can be too low or too high. Give both the label pod, or select one of them.",
     };
     pub const UNEQUAL_TIMES: Mark = Mark {
         bit: 11,
@@ -182,7 +183,7 @@ impl Mark {
         Mark::NEW_LIVE_OBJECTS,
         Mark::SAMPLED_WAITS,
         Mark::PYTHON_CPU,
-        Mark::MAIN_THREAD,
+        Mark::OTHER_THREADS,
         Mark::V8_CLOCK,
         Mark::JDK_SAMPLER,
         Mark::CUT_STACKS,
@@ -241,8 +242,16 @@ impl Marks {
         self.0 |= 1 << mark.bit;
     }
 
+    pub fn set(&mut self, mark: Mark, applies: bool) {
+        self.0 = (self.0 & !(1 << mark.bit)) | (u32::from(applies) << mark.bit);
+    }
+
+    pub fn contains(self, mark: Mark) -> bool {
+        self.0 & (1 << mark.bit) != 0
+    }
+
     pub fn iter(self) -> impl Iterator<Item = Mark> {
-        Mark::ALL.into_iter().filter(move |mark| self.0 & (1 << mark.bit) != 0)
+        Mark::ALL.into_iter().filter(move |mark| self.contains(*mark))
     }
 
     /// Returns the titles as a clause after a figure, and nothing without marks.

@@ -93,10 +93,9 @@ const DATADOG_JAVA_LABELS: &[&[(&str, &str)]] = &[&[(SCOPE, "com.datadoghq/java"
 /// The label of the profiles whose CPU time `flamectl record` has measured itself.
 pub const RECORDER_LABEL: (&str, &str) = (SCOPE, "flamectl/record");
 /// [`SCOPE`] for tenants whose label names are sanitised.
-const SANITISED_SCOPE: &str = "otel_scope_name";
+pub(crate) const SANITISED_SCOPE: &str = "otel_scope_name";
 const ALLOY_SCRAPE: &str = "com.grafana.alloy/pyroscope.scrape";
-const OTEL_LABELS: &[&[(&str, &str)]] = &[&[(names::OTEL, ANY)]];
-const ALLOY_EBPF_LABELS: &[&[(&str, &str)]] = &[&[(SCOPE, "com.grafana.alloy/pyroscope.ebpf")]];
+pub(crate) const ALLOY_EBPF: &str = "com.grafana.alloy/pyroscope.ebpf";
 const DOTNET_LABELS: &[&[(&str, &str)]] =
     &[&[(SCOPE, "com.grafana.pyroscope/dotnet")], &[("spy_name", "dotnetspy")], &[(names::SPY, "dotnetspy")]];
 /// In a condition: any value.
@@ -125,15 +124,16 @@ enum Time {
     EndWithoutDuration,
 }
 
-struct Sender {
-    name: &'static str,
+/// A row of the table.
+pub struct Sender {
+    pub name: &'static str,
     /// Each inner list has conditions that must all hold. An empty value means that the label is absent.
     labels: &'static [&'static [(&'static str, &'static str)]],
     timing: Timing,
     /// Each mark applies to the profile types with one meaning.
-    marks: &'static [(&'static Meaning, Mark)],
+    pub marks: &'static [(&'static Meaning, Mark)],
     /// The meaning of its types, for the manual.
-    types: &'static str,
+    pub types: &'static str,
 }
 
 const CONTINUOUS: Timing =
@@ -146,7 +146,7 @@ const JAVA_MARKS: &[(&Meaning, Mark)] =
     &[(&LIVE_OBJECTS, Mark::NEW_LIVE_OBJECTS), (&BYTES_IN_USE, Mark::NEW_LIVE_OBJECTS)];
 
 /// The first sender that matches applies.
-const SENDERS: &[Sender] = &[
+pub const SENDERS: &[Sender] = &[
     Sender {
         name: "Go SDK: goroutines",
         labels: &[
@@ -178,16 +178,15 @@ const SENDERS: &[Sender] = &[
         name: "Node.js SDK: wall",
         labels: &[&[(names::SPY, "nodespy"), (names::PERIOD_TYPE, "wall")]],
         timing: Timing { time: Time::End, ..CONTINUOUS },
-        marks: &[(&CPU_TIME, Mark::MAIN_THREAD)],
-        types: "`wall:cpu` is the CPU time of the main thread. It needs `collectCpuTime`, and much of it is on the frame \
-                `(idle)`. `wall:wall` includes idle time.",
+        marks: &[(&CPU_TIME, Mark::OTHER_THREADS)],
+        types: "`wall:cpu` is the CPU time of the whole process, and needs `collectCpuTime`. `wall:wall` lacks idle time.",
     },
     Sender {
         name: "Node.js SDK: heap",
         labels: &[&[(names::SPY, "nodespy")]],
         timing: Timing { time: Time::End, ..CONTINUOUS },
         marks: &[(&BYTES_IN_USE, Mark::SAMPLED_HEAP), (&OBJECTS_IN_USE, Mark::SAMPLED_HEAP)],
-        types: "The heap lacks buffers and other native memory.",
+        types: "Buffers are one frame without stacks, `(external)`.",
     },
     Sender {
         name: "Python SDK",
@@ -210,14 +209,14 @@ const SENDERS: &[Sender] = &[
         timing: SILENT_WHEN_IDLE,
         marks: &[],
         types: "`process_cpu:cpu` lacks the threads of the garbage collector, which are in `gc:cpu`. The short type `cpu` and \
-                the search for regressions add both. `alloc_samples` counts samples, not objects.",
+                the search for regressions add both. On .NET 10, `alloc_samples` is scaled up to objects.",
     },
     Sender {
         name: "Datadog: Go",
         labels: &[&[(SCOPE, "com.datadoghq/go")]],
         timing: SILENT_WHEN_IDLE,
         marks: &[],
-        types: "The types of the Go SDK. It does not upload the last part of a minute when the program exits.",
+        types: "The types of the Go SDK, without `samples`. It does not upload the last part of a minute when the program exits.",
     },
     Sender {
         name: "Datadog: Java",
@@ -236,7 +235,8 @@ const SENDERS: &[Sender] = &[
             (&BYTES_IN_USE, Mark::SAMPLED_HEAP),
             (&OBJECTS_IN_USE, Mark::SAMPLED_HEAP),
         ],
-        types: "`cpu` includes the threads of the runtime. `wall` lacks idle time.",
+        types: "`cpu` includes the threads of the runtime. `wall` lacks idle time. Buffers are one frame without stacks, \
+                `(external)`.",
     },
     Sender {
         name: "Datadog: Python",
@@ -289,14 +289,14 @@ const SENDERS: &[Sender] = &[
     },
     Sender {
         name: "OpenTelemetry and its eBPF profiler",
-        labels: OTEL_LABELS,
+        labels: &[&[(names::OTEL, ANY)]],
         timing: SILENT_WHEN_IDLE,
         marks: &[(&OFF_CPU_TIME, Mark::SAMPLED_WAITS)],
         types: "`cpu` is CPU time, including the kernel's. At 20 Hz, one sample is 50 ms.",
     },
     Sender {
         name: "Alloy's eBPF profiler",
-        labels: ALLOY_EBPF_LABELS,
+        labels: &[&[(SCOPE, ALLOY_EBPF)]],
         timing: Timing { time: Time::EndWithoutDuration, ..SILENT_WHEN_IDLE },
         marks: &[(&OFF_CPU_TIME, Mark::SAMPLED_WAITS)],
         types: "Those of the previous row. Its profiles have no duration, and last from one report to the next.",
@@ -333,11 +333,11 @@ const SENDERS: &[Sender] = &[
 
 const OTHERS: Sender = Sender { name: "all others", labels: &[], timing: CONTINUOUS, marks: &[], types: "" };
 
-fn scope_of(labels: &impl LabelLookup) -> &str {
+pub(crate) fn scope_of(labels: &impl LabelLookup) -> &str {
     labels.get(SCOPE).or_else(|| labels.get(SANITISED_SCOPE)).unwrap_or_default()
 }
 
-fn sender_of(labels: &impl LabelLookup) -> &'static Sender {
+pub fn sender_of(labels: &impl LabelLookup) -> &'static Sender {
     // Nearly all conditions are about these two.
     let scope = scope_of(labels);
     let spy = labels.get(names::SPY).unwrap_or_default();
@@ -352,29 +352,6 @@ fn sender_of(labels: &impl LabelLookup) -> &'static Sender {
     };
     let matches = |sender: &&Sender| sender.labels.iter().any(|conditions| conditions.iter().all(holds));
     SENDERS.iter().find(matches).unwrap_or(&OTHERS)
-}
-
-/// Profilers of different kinds can see the same process.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum ProfilerKind {
-    /// It may profile a whole machine.
-    Ebpf,
-    /// It attaches to a process.
-    Recorder,
-    /// It is mostly a part of the program.
-    Other,
-}
-
-impl ProfilerKind {
-    pub fn of(labels: &impl LabelLookup) -> Self {
-        if scope_of(labels) == RECORDER_LABEL.1 {
-            ProfilerKind::Recorder
-        } else if [OTEL_LABELS, ALLOY_EBPF_LABELS].contains(&sender_of(labels).labels) {
-            ProfilerKind::Ebpf
-        } else {
-            ProfilerKind::Other
-        }
-    }
 }
 
 /// Returns whether the sender of a series has the CPU time of its garbage collector in a
@@ -488,7 +465,8 @@ pub fn reference() -> String {
     let list = |labels: &[&str]| labels.iter().map(|name| format!("`{name}`")).collect::<Vec<_>>().join(", ");
     let _ = write!(
         page,
-        "\nThe rows for .NET, Ruby, Alloy and eBPF come from their sources and manuals; the others from [the real SDKs](clients.md).\n\n\
+        "\nThe rows for .NET, Ruby, Alloy and eBPF come from their sources and manuals; the others from [the real SDKs](clients.md).\n\
+         [A test](../../tests/senders/table.rs) checks each row against a recording.\n\n\
          ## Say that a profiler pauses\n\n\
          If you profile for 10 seconds of every minute, send the label `{INTERVAL_LABEL}=60s`. Each profile then stands for a minute,\n\
          and a rate is [marked as an estimate](quantities.md#estimates). The interval can be up to an hour. With\n\

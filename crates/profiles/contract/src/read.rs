@@ -7,6 +7,7 @@ use flamestore_flamegraph::heatmap::ObservedSeries;
 use flamestore_flamegraph::quantity::QuantitySum;
 use flamestore_flamegraph::series::SeriesSum;
 use flamestore_flamegraph::{ProfileMerge, SampleTable, Tree};
+use flamestore_model::dropped::UsedLabels;
 use flamestore_model::{
     Completeness, Fault, Hole, LabelQuery, LabelSet, Missing, QueryCost, Reads, Select, SeriesPoints, SpanQuery,
     TenantId, TimeRange, TreeQuery,
@@ -156,6 +157,18 @@ impl Query {
             | Query::Quantities(QuantityQuery { points: query, .. }) => Some(&query.select),
             Query::Bounds { .. } => None,
         }
+    }
+
+    /// The labels by which it selects or groups. `None` if a series cannot lose any of them.
+    pub fn used_labels(&self) -> Option<UsedLabels<'_>> {
+        let group_by: &[String] = match self {
+            Query::Cost { .. } => return None,
+            Query::Series(query) => &query.options.group_by,
+            Query::Quantities(query) => &query.steps.options.group_by,
+            Query::Points(query) => query.group_by.as_deref().unwrap_or_default(),
+            _ => &[],
+        };
+        UsedLabels::of(&self.select()?.selector, group_by)
     }
 
     /// The time range of the selection.

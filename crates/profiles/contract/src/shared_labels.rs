@@ -5,10 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use flamestore_flamegraph::group::LabelList;
+use flamestore_model::dropped::{ANY_NAME, DROPPED_LABEL, UsedLabels};
 use flamestore_model::labels::LabelLookup;
 use flamestore_model::labels::names::{OTEL, PROFILE_TYPE};
 use flamestore_model::marks::{Mark, Marks};
-use flamestore_model::senders::{MARK_LABELS, MarkFinder, ProfilerKind};
+use flamestore_model::profilers::{PROFILER_LABELS, ProfilerKind, ProfilerKinds};
+use flamestore_model::senders::{MARK_LABELS, MarkFinder};
 use flamestore_model::{Fault, Labels, Matcher, Selector};
 use serde::de::{DeserializeSeed, IgnoredAny, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
@@ -141,19 +143,50 @@ impl SharedLabels {
     /// The marks that any of the series may have.
     pub fn marks(&self, finder: &mut MarkFinder) -> Marks {
         let mut marks = finder.marks_of(self);
-        let mut kinds = BTreeSet::new();
-        for name in MARK_LABELS {
-            for value in self.list(name).into_iter().flatten() {
-                let mut narrowed = self.clone();
-                narrowed.0.insert(name.to_owned(), Values::One(value.clone()));
-                marks |= finder.marks_of(&narrowed);
-                kinds.insert(ProfilerKind::of(&narrowed));
-            }
+        for narrowed in self.narrowed(&MARK_LABELS) {
+            marks |= finder.marks_of(&narrowed);
         }
-        if kinds.len() > 1 {
+        if self.profilers().are_several() {
             marks.insert(Mark::TWO_PROFILERS);
         }
         marks
+    }
+
+    /// The kinds of profilers that the series may be of.
+    pub fn profilers(&self) -> ProfilerKinds {
+        let mut kinds = ProfilerKinds::default();
+        for narrowed in self.narrowed(&PROFILER_LABELS) {
+            kinds.insert(ProfilerKind::of(&narrowed));
+        }
+        if kinds == ProfilerKinds::default() {
+            kinds.insert(ProfilerKind::of(self));
+        }
+        kinds
+    }
+
+    /// Returns a copy for each listed value of some labels, in which the label has only that value.
+    fn narrowed(&self, names: &[&str]) -> Vec<SharedLabels> {
+        let mut copies = Vec::new();
+        for name in names {
+            for value in self.list(name).into_iter().flatten() {
+                let mut copy = self.clone();
+                copy.0.insert((*name).to_owned(), Values::One(value.clone()));
+                copies.push(copy);
+            }
+        }
+        copies
+    }
+
+    /// Returns whether a selected series may have lost a label that a query uses.
+    pub fn may_have_lost(&self, used: &UsedLabels<'_>) -> bool {
+        let has = |name: &str| self.get(name).is_some_and(|value| !value.is_empty());
+        let is_lost = |record: &str| used.are_lost(record, has, |matcher| self.match_one(matcher) != Some(false));
+        match self.0.get(DROPPED_LABEL) {
+            None => false,
+            Some(Values::One(record)) => is_lost(record),
+            Some(Values::Several(records)) => records.iter().any(|record| is_lost(record)),
+            Some(Values::Unlisted) => is_lost(ANY_NAME),
+        }
     }
 
     /// Returns whether all series match or none. `None` if that is unknown.
@@ -248,6 +281,19 @@ mod tests {
             guessed.join(SharedLabels::default()).marks(&mut MarkFinder::default()).clause(),
             " [Guessed duration]"
         );
+    }
+
+    #[test]
+    fn a_section_knows_the_labels_that_any_of_its_series_has_lost() {
+        let lost = SharedLabels::of(&Labels::from_pairs([("team", "a"), (DROPPED_LABEL, "customer")]));
+        let labels = lost.join(of_pods(["p1".to_owned()]));
+        let may_have_lost = |selector: &str| {
+            let selector = Selector::parse(selector).unwrap();
+            labels.may_have_lost(&UsedLabels::of(&selector, &[]).unwrap())
+        };
+        assert!(may_have_lost(r#"{customer="c", team="a"}"#));
+        assert!(!may_have_lost(r#"{customer="c", team="b"}"#));
+        assert!(!may_have_lost(r#"{pod="p1"}"#));
     }
 
     #[test]

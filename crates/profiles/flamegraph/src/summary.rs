@@ -4,6 +4,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use flamestore_model::frame::CodeKind;
+use flamestore_model::labels::names::OTEL;
 use flamestore_model::marks::Marks;
 use flamestore_model::measure::Gauge;
 use flamestore_model::senders::PROCESS_LABELS;
@@ -39,9 +40,10 @@ const PLACE_LABELS: [&str; 9] = [
     "process_pid",
 ];
 
-/// Returns whether a label may divide a service into groups.
+/// Returns whether a label may divide a service into groups. [`OTEL`] tells two profilers apart.
 pub fn may_divide(label: &str) -> bool {
-    !label.starts_with("__") && !PROCESS_LABELS.contains(&label) && !PLACE_LABELS.contains(&label)
+    let is_internal = label.starts_with("__") && label != OTEL;
+    !is_internal && !PROCESS_LABELS.contains(&label) && !PLACE_LABELS.contains(&label)
 }
 
 /// Only CPU time has functions in groups and in summaries of five minutes, and stored ids of functions. For all types, these

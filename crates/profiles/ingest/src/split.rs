@@ -6,7 +6,7 @@ use flamestore_contract::DroppedLabels;
 use flamestore_limits::Limits;
 use flamestore_limits::relabel::relabel;
 use flamestore_model::labels::names;
-use flamestore_model::{Fault, Label, Labels, LabelsBuilder, StoredSeries};
+use flamestore_model::{Fault, Label, Labels, LabelsBuilder, StoredSeries, dropped};
 use flamestore_pprof::{Normalized, Profile, StrRef};
 
 use crate::labels::{self, SeriesLabels};
@@ -74,22 +74,29 @@ pub fn into_series(
     let mut derived = DerivedLabels::default();
     for (group, samples) in (0u32..).zip(&normalized.groups) {
         let (pairs, surplus) = samples.labels.split_at(samples.labels.len().min(max_sample_labels));
-        for (name, _) in surplus {
-            out.dropped_labels.insert(profile.str(*name));
-        }
+        let surplus = Vec::from_iter(surplus.iter().map(|(name, _)| sample_names.stored(profile.str(*name))));
         let labels = series.with_promoted(sample_names.labels(profile, pairs));
         let labels = if rules == Rules::Apply { labels::relabelled(labels, limits) } else { Some(labels) };
         let Some(mut labels) = labels.filter(|_| !columns.is_empty()) else {
             out.dropped_samples += samples.rows.len() as u64;
             continue;
         };
-        out.has_lost_labels |= drop_surplus(&mut labels, series, limits);
+        let of_pod = drop_surplus(&mut labels, series, limits);
+        out.has_lost_labels |= !of_pod.is_empty();
         let of_samples = sample_names.names.iter().map(|(_, name)| &**name);
-        drop_sample_labels(&mut labels, of_samples, series, limits, &mut out.dropped_labels);
+        let mut lost = drop_sample_labels(&mut labels, of_samples, series, limits);
+        lost.extend(surplus.iter().map(|name| &**name));
+        for name in &lost {
+            out.dropped_labels.insert(name);
+        }
+        lost.extend(of_pod.iter().map(|name| &**name));
         if labels::cut_sample_labels(&mut labels, series, limits) {
             out.cut_labels += samples.rows.len() as u64;
         }
         labels::validate(&labels, max_labels(&labels, series, limits), limits)?;
+        if !lost.is_empty() {
+            dropped::record(&mut labels, lost);
+        }
         for (column, labels) in columns.iter().zip(derived.build(profile, &columns, &labels)) {
             out.series.push(StoredSeries { labels, group, column: *column });
         }
@@ -105,14 +112,17 @@ struct SampleLabelNames {
 }
 
 impl SampleLabelNames {
+    fn stored(&self, name: &str) -> Arc<str> {
+        if self.keeps_dots { name.into() } else { name.replace('.', "_").into() }
+    }
+
     fn labels(&mut self, profile: &Profile, pairs: &[(StrRef, StrRef)]) -> impl Iterator<Item = Label> {
         self.names.truncate(pairs.len());
         pairs.iter().enumerate().map(|(at, (name, value))| {
             let name = match self.names.get(at) {
                 Some((known, text)) if known == name => text.clone(),
                 _ => {
-                    let text = profile.str(*name);
-                    let text: Arc<str> = if self.keeps_dots { text.into() } else { text.replace('.', "_").into() };
+                    let text = self.stored(profile.str(*name));
                     self.names.truncate(at);
                     self.names.push((*name, text.clone()));
                     text

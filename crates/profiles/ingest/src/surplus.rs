@@ -2,8 +2,8 @@
 //! heard of those limits.
 
 use std::cmp::Reverse;
+use std::sync::Arc;
 
-use flamestore_contract::DroppedLabels;
 use flamestore_limits::Limits;
 use flamestore_model::kubernetes::{CONTAINER_LABELS, NAMESPACE_LABELS, POD_LABELS, WORKLOAD_LABEL};
 use flamestore_model::labels::names;
@@ -39,28 +39,29 @@ fn max_of_series(series: &SeriesLabels, limits: &Limits) -> u64 {
 }
 
 /// Drops the sample labels for which a series would be refused: those with an empty or long name, and then the last ones by
-/// name. The name of a span goes last.
+/// name. The name of a span goes last. Returns their names.
 pub(crate) fn drop_sample_labels<'a>(
     labels: &mut LabelsBuilder,
     of_samples: impl Iterator<Item = &'a str>,
     series: &SeriesLabels,
     limits: &Limits,
-    dropped: &mut DroppedLabels,
-) {
+) -> Vec<&'a str> {
     let exceeds = |count: usize, max: u64| max > 0 && count as u64 > max;
     let is_valid = |name: &str| !name.is_empty() && !exceeds(name.len(), limits.max_label_name_length);
     let has_many = exceeds(labels.len(), limits.max_label_names_per_series);
     let mut candidates: Vec<&str> =
         of_samples.filter(|name| (has_many || !is_valid(name)) && labels.get(name).is_some()).collect();
     candidates.sort_by_key(|name| (is_valid(name), *name == names::SPAN_NAME, Reverse(*name)));
+    let mut dropped = Vec::new();
     for name in candidates {
         let is_surplus = exceeds(labels.len(), limits.max_label_names_per_series)
             && exceeds(labels.len(), max_labels(labels, series, limits));
         if is_surplus || !is_valid(name) {
             labels.remove(name);
-            dropped.insert(name);
+            dropped.push(name);
         }
     }
+    dropped
 }
 
 fn is_of_pod(labels: &LabelsBuilder) -> bool {
@@ -71,19 +72,19 @@ fn count_of_series(labels: &LabelsBuilder, series: &SeriesLabels) -> usize {
     labels.iter().filter(|label| series.get(&label.name).is_some()).count()
 }
 
-/// Returns whether labels were dropped: first ids, and then the last ones by name. Sample labels stay.
-pub(crate) fn drop_surplus(labels: &mut LabelsBuilder, series: &SeriesLabels, limits: &Limits) -> bool {
+/// Drops labels and returns their names: first ids, and then the last ones by name. Sample labels stay.
+pub(crate) fn drop_surplus(labels: &mut LabelsBuilder, series: &SeriesLabels, limits: &Limits) -> Vec<Arc<str>> {
     let max = usize::try_from(max_of_series(series, limits)).unwrap_or(usize::MAX);
     let has_copied_labels = || is_of_pod(labels) || labels.get(names::SPY) == Some(DATADOG_SPY);
     if max == 0 || labels.len() <= max || !has_copied_labels() {
-        return false;
+        return Vec::new();
     }
     let can_go = |label: &&Label| series.get(&label.name).is_some() && !is_needed(&label.name, limits);
     let mut surplus: Vec<_> = labels.iter().filter(can_go).map(|label| label.name.clone()).collect();
     surplus.sort_by_key(|name| Reverse((IDS.iter().any(|end| name.ends_with(end)), name.clone())));
     surplus.truncate(count_of_series(labels, series).saturating_sub(max));
     labels.retain(|label| !surplus.contains(&label.name));
-    !surplus.is_empty()
+    surplus
 }
 
 fn is_needed(name: &str, limits: &Limits) -> bool {
@@ -96,6 +97,7 @@ fn is_needed(name: &str, limits: &Limits) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use flamestore_model::dropped::DROPPED_LABEL;
     use flamestore_pprof::encode::{EncodedLabel, PprofWriter};
     use flamestore_pprof::{NormalizeOptions, decode, normalize};
 
@@ -118,5 +120,6 @@ mod tests {
         let kept = ["", "label10", "label49", names::SPAN_NAME].map(|name| split.series[0].labels.get(name).is_some());
         assert_eq!(kept, [false, true, false, true]);
         assert!(split.dropped_labels.names().contains(&"label49".to_owned()));
+        assert!(split.series[0].labels.get(DROPPED_LABEL).unwrap().ends_with(",label48,label49"));
     }
 }

@@ -4,6 +4,7 @@ use std::future::ready;
 
 use flamestore_contract::{AnswerPart, FoundSummary, Query, QueryResult, SharedLabels, SummarySearch, produce};
 use flamestore_flamegraph::summary::Section;
+use flamestore_model::dropped::UsedLabels;
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::time::DAY_NANOS;
 use flamestore_model::{AskedType, Completeness, Fault, Missing, Select, TenantId, TimeRange};
@@ -164,8 +165,12 @@ async fn has_expired(summary: &FoundSummary, selects: &[Select], tenant: &Tenant
 
 fn may_match(section: &Section, select: &Select, range: TimeRange) -> bool {
     let has_type = |asked| AskedType::new(asked).may_be_among(&[section.profile_type.to_string()]);
+    let is_excluded = |labels: SharedLabels| {
+        labels.matches(&select.selector) == Some(false)
+            && !UsedLabels::of(&select.selector, &[]).is_some_and(|used| labels.may_have_lost(&used))
+    };
     section.times.is_some_and(|times| !times.cut(range).is_empty())
         && select.selector.admits(SERVICE_NAME, &section.service)
         && select.profile_type.as_ref().is_none_or(has_type)
-        && !SharedLabels::parse(&section.labels).is_ok_and(|labels| labels.matches(&select.selector) == Some(false))
+        && !SharedLabels::parse(&section.labels).is_ok_and(is_excluded)
 }

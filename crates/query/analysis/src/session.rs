@@ -18,6 +18,7 @@ use futures::{StreamExt, TryStreamExt};
 
 use crate::caller::RemoteQuerier;
 use crate::limits::{QueryLimits, TenantLimits};
+use crate::profilers::{Contested, Decisions};
 use crate::pseudo_labels::RealLabels;
 use crate::request::{AnyRequest, AnyResponse};
 
@@ -37,7 +38,10 @@ pub struct Session {
     pub(crate) querier: Option<Arc<dyn RemoteQuerier>>,
     pub(crate) report: QueryReport,
     pub(crate) real_labels: Arc<RealLabels>,
-    has_missed_data: AtomicBool,
+    pub(crate) decisions: Arc<Decisions>,
+    /// `None` if its reads do not look for services with two profilers.
+    pub(crate) contested: Option<Contested>,
+    has_missed_data: Arc<AtomicBool>,
 }
 
 /// The results of one read, in the order of its queries.
@@ -57,7 +61,9 @@ impl Session {
             querier: None,
             report: QueryReport::default(),
             real_labels: Arc::default(),
-            has_missed_data: false.into(),
+            decisions: Arc::default(),
+            contested: None,
+            has_missed_data: Arc::default(),
         }
     }
 
@@ -95,8 +101,16 @@ impl Session {
             querier: self.querier.clone(),
             report,
             real_labels: self.real_labels.clone(),
-            has_missed_data: false.into(),
+            decisions: self.decisions.clone(),
+            contested: None,
+            has_missed_data: Arc::default(),
         }
+    }
+
+    /// Returns a session for one read, so that `contested` concerns only that read.
+    pub(crate) fn with_probes(&self, has_probes: bool) -> Session {
+        let contested = has_probes.then(Contested::default);
+        Session { contested, has_missed_data: self.has_missed_data.clone(), ..self.fork() }
     }
 
     /// Whether a read lacked data that a later one may find. Losses do not count.
@@ -187,7 +201,7 @@ impl Session {
             }
             for queries in read.chunk_by(|a, b| type_parts(a).is_empty() && type_parts(b).is_empty()) {
                 match type_parts(&queries[0]) {
-                    [] => self.read_stored(tenant, queries, &out).await?,
+                    [] => self.read_once(tenant, queries, &out).await?,
                     _ => Box::pin(self.read_types(tenant, &queries[0], &out)).await?,
                 }
             }
@@ -200,11 +214,8 @@ impl Session {
     async fn read_types(&self, tenant: &TenantLimits, query: &Query, out: &AnswerSender) -> Result<(), Fault> {
         let mut sources = Vec::new();
         for part in type_parts(query) {
-            let queries = [of_part(query, part)];
-            if !has_range(&queries[0]) {
-                continue;
-            }
-            let answers = produce(|out| async move { self.read_stored(tenant, &queries, &out).await });
+            let Some(query) = of_part(query, part) else { continue };
+            let answers = produce(|out| async move { self.read_once(tenant, &[query], &out).await });
             let count_instances_once = move |mut found: AnswerPart| {
                 if let (Some(QueryResult::Quantities(sum)), true) = (&mut found.answer.value, part.shares_instances) {
                     sum.forget_instances();
@@ -213,11 +224,26 @@ impl Session {
             };
             sources.push(answers.map_ok(count_instances_once).boxed());
         }
+        self.add_parts(query, sources, out).await
+    }
+
+    /// Adds up the answers for some parts of a query, one after the other.
+    pub(crate) async fn add_parts(
+        &self,
+        query: &Query,
+        sources: Vec<AnswerStream<'_>>,
+        out: &AnswerSender,
+    ) -> Result<(), Fault> {
         combine(slice::from_ref(query), sources, MergeLimits { max_bytes: self.max_bytes, parallel: 1 }, out).await
     }
 
     /// Reads summaries where they help, and samples otherwise. Consecutive queries of samples stay in one read.
-    async fn read_stored(&self, tenant: &TenantLimits, queries: &[Query], out: &AnswerSender) -> Result<(), Fault> {
+    pub(crate) async fn read_stored(
+        &self,
+        tenant: &TenantLimits,
+        queries: &[Query],
+        out: &AnswerSender,
+    ) -> Result<(), Fault> {
         let mut first = 0;
         for (at, query) in queries.iter().enumerate() {
             if let Some(mut answer) = self.summarised(tenant, query).await? {
@@ -246,9 +272,9 @@ impl Session {
         let kept = &kept;
         let missing = Box::pin(self.missing_in_samples(tenant, queries)).await?;
         if missing.is_complete() {
-            return self.reader.read(&tenant.id, kept, out).await;
+            return self.read_probing(&tenant.id, kept, out).await;
         }
-        let mut parts = produce(|out| async move { self.reader.read(&tenant.id, kept, &out).await });
+        let mut parts = produce(|out| async move { self.read_probing(&tenant.id, kept, &out).await });
         while let Some(mut part) = parts.try_next().await? {
             part.answer.completeness.merge(&missing);
             out.send(part).await;
@@ -307,8 +333,8 @@ fn type_parts(query: &Query) -> &[TypePart] {
     query.select().map_or(&[], |select| &select.type_parts)
 }
 
-/// Restricts a query to one part of its types.
-fn of_part(query: &Query, part: &TypePart) -> Query {
+/// Restricts a query to a part of its profiles. `None` if no time is left.
+pub(crate) fn of_part(query: &Query, part: &TypePart) -> Option<Query> {
     let mut query = query.clone();
     // Quantities read around their window.
     let range = match &mut query {
@@ -324,7 +350,7 @@ fn of_part(query: &Query, part: &TypePart) -> Query {
         select.selector.matchers.extend(part.services.matchers.iter().cloned());
         select.range = select.range.cut(range);
     }
-    query
+    Some(query).filter(has_range)
 }
 
 fn kept(query: &Query, tenant: &TenantLimits) -> Query {

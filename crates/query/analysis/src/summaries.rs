@@ -17,6 +17,7 @@ use std::slice;
 
 use flamestore_contract::{Answer, Merger, QuantityQuery, QuantitySteps, Query, QueryResult, produce, whole};
 use flamestore_model::labels::names::SERVICE_NAME;
+use flamestore_model::marks::Mark;
 use flamestore_model::{Fault, Matcher, Select, TimeRange};
 use futures::{StreamExt, TryFutureExt, TryStreamExt};
 
@@ -96,6 +97,11 @@ impl Session {
             Err(Interrupted::NeedsNewPlan) => return Ok(None),
             Err(Interrupted::Failed(fault)) => return Err(fault),
         };
+        if let Some(contested) = &self.contested {
+            let sections = plan.pieces.iter().flat_map(|piece| &piece.sections);
+            let marked = sections.filter(|chosen| chosen.marks.contains(Mark::TWO_PROFILERS));
+            contested.extend(marked.map(|chosen| chosen.section.service.to_string()));
+        }
         let (merger, mut merged) = rest.split();
         let merger = merger.add(merged.add(plan.answer().map(|()| stored))).await?;
         Ok(Some(merger.answer(query, merged)))

@@ -17,15 +17,11 @@ use flamestore_model::{
 use serde::{Deserialize, Serialize};
 
 use crate::caller::Caller;
+use crate::profilers::shares::{Activity, Share, runs_beside};
 use crate::quantities::quantity_query;
 use crate::select::CheckedSelect;
 use crate::session::Session;
-use pods::{OwnPods, Pods};
-
-/// Profilers that start or end within this time do so together.
-const SAME_TIME_SECONDS: f64 = 60.0;
-/// A profiler counts in at most this many gaps of better ones, because each gap is a read of its own.
-const MAX_GAPS: usize = 16;
+use pods::Pods;
 
 /// Asks for the meaning of a word in a selection.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -57,11 +53,12 @@ struct Covered {
 /// A profiler that ran beside better ones.
 struct Overlap<'a> {
     service: &'a str,
-    profiler: &'a Profiler,
-    better: Vec<ProfileType>,
-    /// The times in which it ran alone.
-    gaps: Vec<TimeRange>,
+    own: Timed<'a>,
+    better: Vec<Timed<'a>>,
 }
+
+/// A profiler, and the time in which it ran.
+type Timed<'a> = (&'a Profiler, CoveredTime);
 
 impl Caller {
     /// Adds the further types that a word means to `chosen`, as far as they can be added.
@@ -157,7 +154,7 @@ impl Session {
             selector.matchers.extend(Matcher::any_of(SERVICE_NAME, overlaps.iter().map(|it| it.service)).ok());
             let pods = self.pods(Select { selector, ..Select::everything(range) }).await?;
             for overlap in overlaps {
-                choice.divide(overlap, &pods);
+                choice.divide(overlap, &pods)?;
             }
         }
         choice.finish(stored)
@@ -245,35 +242,35 @@ impl<'a> Choice<'a> {
     fn decide(&mut self, service: &'a str, profilers: &'a [Profiler], coverage: &Coverage) -> Vec<Overlap<'a>> {
         let covered = |part: &ProfileType| coverage.get(part)?.get(service);
         let mut taken = CoveredTime::default();
-        let mut better = Vec::new();
+        let mut better = Vec::<Timed<'a>>::new();
         let mut overlaps = Vec::new();
         for (profiler, time) in in_order(profilers, |part| Some(&covered(part)?.time)) {
+            let mut better_types = better.iter().flat_map(|(other, _)| other.iter());
             if !runs_beside(&time, &taken) {
                 self.take(service, profiler);
-            } else if !better.iter().any(|other| repeats(&profiler[0], other, covered)) {
-                let gaps = filled_gaps(&time, &taken).collect();
-                overlaps.push(Overlap { service, profiler, better: better.clone(), gaps });
+            } else if !better_types.any(|other| repeats(&profiler[0], other, covered)) {
+                overlaps.push(Overlap { service, own: (profiler, time.clone()), better: better.clone() });
             }
             taken = CoveredTime::union([&taken, &time]);
-            better.extend_from_slice(profiler);
+            better.push((profiler, time));
         }
         overlaps
     }
 
-    fn divide(&mut self, Overlap { service, profiler, better, gaps }: Overlap<'a>, pods: &Pods) {
-        let mut shared = Selector::default().and(Matcher::equal(SERVICE_NAME, service));
-        match pods.only_of(service, profiler, &better) {
-            Some(OwnPods { are_all: true, .. }) => return self.take(service, profiler),
-            Some(OwnPods { matcher, .. }) => {
-                self.take_part(&shared.clone().and(matcher.clone()), profiler, TimeRange::ALL);
-                shared = shared.and(matcher.negated());
-            }
-            None => {}
-        }
+    fn divide(&mut self, Overlap { service, own, better }: Overlap<'a>, pods: &Pods) -> Result<(), Fault> {
+        let profiler = own.0;
+        let activity = |(types, time): Timed<'a>| Activity { time, places: pods.of(service, types) };
+        let better = Vec::from_iter(better.into_iter().map(activity));
+        let Some(shares) = activity(own).shares_beside(&Vec::from_iter(&better))? else {
+            self.take(service, profiler);
+            return Ok(());
+        };
         self.leave_out(service, profiler);
-        for gap in gaps {
-            self.take_part(&shared, profiler, gap);
+        for Share { places, range } in shares.list {
+            let matchers = [Matcher::equal(SERVICE_NAME, service)].into_iter().chain(places).collect();
+            self.take_part(&Selector { matchers }, profiler, range);
         }
+        Ok(())
     }
 
     fn finish(self, stored: &StoredTypes) -> Result<Counted, Fault> {
@@ -316,18 +313,4 @@ fn in_order<'p, 't>(
 fn repeats<'c>(one: &ProfileType, better: &ProfileType, covered: impl Fn(&ProfileType) -> Option<&'c Covered>) -> bool {
     let (Some(own), Some(other)) = (covered(one), covered(better)) else { return false };
     one.name == "cpu" && better.name == "process_cpu" && (own.amount - other.amount).abs() <= 1e-9 * own.amount
-}
-
-/// Whether a profiler would count work again that the time `taken` has.
-fn runs_beside(own: &CoveredTime, taken: &CoveredTime) -> bool {
-    let overlap = own.seconds() + taken.seconds() - CoveredTime::union([own, taken]).seconds();
-    overlap > SAME_TIME_SECONDS.min(own.seconds() / 2.0)
-}
-
-/// Returns the gaps of the time `taken` in which a profiler ran, those with most of its time first.
-fn filled_gaps(own: &CoveredTime, taken: &CoveredTime) -> impl Iterator<Item = TimeRange> {
-    let gaps = taken.gaps().map(|gap| (own.seconds_within(gap), gap));
-    let mut gaps: Vec<_> = gaps.filter(|(seconds, _)| *seconds > SAME_TIME_SECONDS).collect();
-    gaps.sort_by(|a, b| b.0.total_cmp(&a.0));
-    gaps.into_iter().take(MAX_GAPS).map(|(_, gap)| gap)
 }

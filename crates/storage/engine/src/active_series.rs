@@ -5,6 +5,7 @@ mod sample_labels;
 use std::collections::HashSet;
 
 use flamestore_contract::DroppedLabels;
+use flamestore_model::dropped::{self, ANY_NAME, DROPPED_LABEL};
 use flamestore_model::senders::{THREAD_ID_LABELS, THREAD_LABELS};
 use flamestore_model::{Fault, FaultId, Fingerprint, Label, Labels, StoredSeries};
 use foldhash::fast::RandomState;
@@ -43,6 +44,10 @@ pub(crate) struct ActiveSeries {
     values: Values,
     /// The number of series with sample labels. They never cause a refusal.
     with_sample_labels: u64,
+    /// The series that have the names of their [dropped labels](DROPPED_LABEL). `known` has them without that record.
+    with_record: HashSet<Fingerprint, RandomState>,
+    /// Their different lists of names.
+    records: HashSet<String>,
 }
 
 #[derive(Debug, Default)]
@@ -57,7 +62,7 @@ impl ActiveSeries {
         self.known.len()
     }
 
-    /// Registers the series of one profile, all of them or none.
+    /// Registers the series of one profile, all of them or none. Each records the labels that it loses.
     ///
     /// # Errors
     /// `Limited` if there would be more than `max` series without sample labels.
@@ -68,6 +73,49 @@ impl ActiveSeries {
         max: Option<u64>,
     ) -> Result<Admitted, Fault> {
         let max = max.unwrap_or(u64::MAX);
+        let sent = Vec::from_iter(stored.iter().map(|series| series.labels.clone()));
+        for series in stored.iter_mut().filter(|series| series.labels.get(DROPPED_LABEL).is_some()) {
+            let mut labels = series.labels.to_builder();
+            labels.remove(DROPPED_LABEL);
+            series.labels = labels.build();
+        }
+        let admitted = self.apply_limit(stored, sample_labels, max)?;
+        for (series, sent) in stored.iter_mut().zip(&sent) {
+            if series.labels.len() < sent.len() {
+                series.labels = self.with_record_of(sent, &series.labels, max);
+            }
+        }
+        Ok(admitted)
+    }
+
+    /// Ever new names would make ever new series, so the lists of names are limited like the values of a sample label.
+    fn with_record_of(&mut self, sent: &Labels, kept: &Labels, max: u64) -> Labels {
+        let mut labels = kept.to_builder();
+        labels.set(DROPPED_LABEL, sent.get(DROPPED_LABEL).unwrap_or_default());
+        let names = sent.iter().map(|label| &*label.name);
+        dropped::record(&mut labels, names.filter(|name| *name != DROPPED_LABEL && kept.get(name).is_none()));
+        let with_names = labels.clone().build();
+        let fingerprint = with_names.fingerprint();
+        let record = labels.get(DROPPED_LABEL).unwrap_or_default();
+        let max_records = (max / SERIES_PER_VALUE).max(MIN_VALUES);
+        let has_room = (self.with_record.len() as u64) < max
+            && ((self.records.len() as u64) < max_records || self.records.contains(record));
+        if has_room && self.with_record.insert(fingerprint) {
+            self.records.insert(record.to_owned());
+        }
+        if self.with_record.contains(&fingerprint) {
+            return with_names;
+        }
+        labels.set(DROPPED_LABEL, ANY_NAME);
+        labels.build()
+    }
+
+    fn apply_limit(
+        &mut self,
+        stored: &mut [StoredSeries],
+        sample_labels: &SampleLabels,
+        max: u64,
+    ) -> Result<Admitted, Fault> {
         let mut admitted = Admitted::default();
         let mut new = self.unknown(stored);
         for (group, count) in DISPENSABLE.iter().zip(self.with_dispensable) {
@@ -212,6 +260,25 @@ mod tests {
         assert_eq!(active.len(), 51);
         assert!(lost(&mut active, "a", &[("route", "search"), ("id", "7")]).is_empty());
         assert!(lost(&mut active, "b", &[("id", "new")]).is_empty());
+    }
+
+    #[test]
+    fn series_record_the_names_that_they_lose_but_not_ever_new_ones() {
+        let mut active = ActiveSeries::default();
+        let mut records = Vec::new();
+        for number in 0..200 {
+            let name = format!("tag{number}");
+            let labels = Labels::from_pairs([(name.as_str(), "x"), (DROPPED_LABEL, "earlier")]);
+            let mut stored = [StoredSeries { labels, group: 0, column: 0 }];
+            active.admit(&mut stored, &SampleLabels([name].into()), Some(100)).unwrap();
+            records.push(stored[0].labels.get(DROPPED_LABEL).unwrap().to_owned());
+        }
+        assert_eq!([&records[89], &records[90], &records[199]], ["earlier", "earlier,tag90", ANY_NAME]);
+        let labels = Labels::from_pairs([("id", "x"), (DROPPED_LABEL, "earlier")]);
+        let mut stored = [StoredSeries { labels, group: 0, column: 0 }];
+        active.records.clear();
+        active.admit(&mut stored, &SampleLabels(["id".to_owned()].into()), Some(100)).unwrap();
+        assert_eq!(stored[0].labels, Labels::from_pairs([(DROPPED_LABEL, "earlier,id")]));
     }
 
     #[test]

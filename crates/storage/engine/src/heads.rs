@@ -56,6 +56,7 @@ impl TenantHeads {
         let mut grown = 0;
         let mut append = |service: &str, series: &[StoredSeries]| {
             let dataset = self.dataset(service);
+            dataset.note_series(series);
             let mut head = dataset.write();
             let before = head.bytes();
             let result =

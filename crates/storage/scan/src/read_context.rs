@@ -125,7 +125,10 @@ impl ReadContext {
                 let (ahead, mut reads) = Box::pin(self.prepare(tenant, &snapshot, batch)).await?;
                 for (index, (query, snapshot)) in batch.iter().zip(repeat_n(snapshot, batch.len())).enumerate() {
                     let place = |query: &TreeQuery| PlacedQuery { query: query.clone(), ahead: ahead.clone(), index };
+                    let dropped = self.dropped_labels(tenant, &snapshot, query).await?;
                     let mut answer = self.answer(tenant, snapshot, query, place, out).await?;
+                    answer.completeness.merge(&dropped.completeness);
+                    answer.reads += dropped.reads;
                     answer.reads += std::mem::take(&mut reads);
                     out.send(AnswerPart::last(answer)).await;
                 }

@@ -4,6 +4,7 @@ pub(crate) mod batch;
 mod bounds;
 pub(crate) mod by_service;
 mod cost;
+mod dropped;
 mod gather;
 mod groups;
 mod label_hash;

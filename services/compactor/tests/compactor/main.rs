@@ -17,6 +17,7 @@ mod leases;
 mod lost;
 #[path = "../shared/peers.rs"]
 mod peers;
+mod profilers;
 mod random_history;
 mod recent;
 mod restore;

@@ -13,8 +13,9 @@ use flamestore_contract::{
     Answer, AnswerPart, AnswerSender, AnswerStream, QuantityQuery, Query, QueryResult, Reader, combine, next_part,
     produce, timed_points,
 };
+use flamestore_model::dropped::UsedLabels;
 use flamestore_model::labels::names::SERVICE_NAME;
-use flamestore_model::{Fault, FaultId, Point, SeriesPoints, TenantId};
+use flamestore_model::{Fault, FaultId, Missing, Point, SeriesPoints, TenantId};
 use futures::{StreamExt, TryStreamExt, stream};
 
 use super::gateways::{Division, Shares};
@@ -141,7 +142,15 @@ async fn points_of(
     for query in sums {
         reads.push(timed_points(reader, tenant, &query.points, max_bytes));
     }
-    stream::iter(reads).buffered(PARALLEL_READS).try_collect().await
+    let mut all: Vec<Points> = stream::iter(reads).buffered(PARALLEL_READS).try_collect().await?;
+    // The readers of points do not know the labels by which these are grouped.
+    for (query, points) in sums.iter().zip(&mut all) {
+        if let Some(used) = UsedLabels::of(&query.points.select.selector, &query.steps.options.group_by) {
+            let is_lost = points.value.iter().any(|series| used.are_lost_in(&series.labels));
+            points.completeness.add_if(is_lost, Missing::DroppedLabel);
+        }
+    }
+    Ok(all)
 }
 
 fn with_ended_services(mut part: AnswerPart) -> AnswerPart {

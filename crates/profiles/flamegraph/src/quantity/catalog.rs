@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 
+use flamestore_model::dropped::DROPPED_LABEL;
 use flamestore_model::labels::names;
 use flamestore_model::senders::{ASSUMED_LABEL, THREAD_LABELS};
 use flamestore_model::{Labels, Selector, SeriesPoints};
@@ -122,10 +123,10 @@ fn stored_order(series: &ListedSeries) -> (&str, &Labels) {
     (series.held.labels.service(), &series.held.labels)
 }
 
-/// Removes the labels of threads, of guesses, and of profiles that sampling has stripped. `None` if there are none.
+/// Removes the labels of threads, of guesses, of dropped labels, and of profiles that sampling has stripped. `None` if there are none.
 fn without_threads(labels: &Labels) -> Option<Labels> {
     let is_within_process =
-        |name: &str| name == names::SAMPLED || name == ASSUMED_LABEL || THREAD_LABELS.contains(&name);
+        |name: &str| [names::SAMPLED, ASSUMED_LABEL, DROPPED_LABEL].contains(&name) || THREAD_LABELS.contains(&name);
     labels.iter().any(|label| is_within_process(&label.name)).then(|| {
         let mut process = labels.to_builder();
         process.retain(|label| !is_within_process(&label.name));

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use flamestore_model::marks::Mark;
-use flamestore_model::senders::ProfilerKind;
+use flamestore_model::profilers::{ProfilerKind, ProfilerKinds};
 use flamestore_model::time::MILLISECOND_NANOS;
 use flamestore_model::{Annotation, Fault, Selector, SeriesPoints, TimeRange};
 use serde::{Deserialize, Serialize};
@@ -52,48 +52,9 @@ pub struct QuantitySum {
 struct ServiceGaps {
     covered: Vec<NanosRange>,
     instances: Vec<InstanceGaps>,
-    #[serde(default)]
-    profilers: Profilers,
-}
-
-/// Finds out whether profilers of different [kinds](ProfilerKind) have run beside each other in a service.
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
-struct Profilers {
-    ebpf: Vec<NanosRange>,
-    /// The next two together.
-    #[serde(rename = "others")]
-    not_ebpf: Vec<NanosRange>,
-    #[serde(default)]
-    recorder: Vec<NanosRange>,
-    #[serde(default)]
-    in_program: Vec<NanosRange>,
-    /// The indexes in [`QuantitySum::groups`] that have profiles of eBPF or of the recorder.
-    #[serde(rename = "ebpf_groups")]
-    outside_groups: BTreeSet<usize>,
-}
-
-impl Profilers {
-    fn add(&mut self, instance: &Instance<'_>, groups: &[usize]) {
-        let kind = instance.series().next().map_or(ProfilerKind::Other, |series| ProfilerKind::of(&series.labels));
-        let lists = match kind {
-            ProfilerKind::Ebpf => [Some(&mut self.ebpf), None],
-            ProfilerKind::Recorder => [Some(&mut self.not_ebpf), Some(&mut self.recorder)],
-            ProfilerKind::Other => [Some(&mut self.not_ebpf), Some(&mut self.in_program)],
-        };
-        for list in lists.into_iter().flatten() {
-            instance.presence.covered.iter().for_each(|extent| cover(list, *extent));
-        }
-        if kind != ProfilerKind::Other {
-            self.outside_groups.extend(groups);
-        }
-    }
-
-    fn have_overlapped(&mut self) -> bool {
-        unite(&mut self.not_ebpf);
-        unite(&mut self.in_program);
-        let overlap = |some: &[NanosRange], united| some.iter().any(|extent| extent.within(united).next().is_some());
-        overlap(&self.ebpf, &self.not_ebpf) || overlap(&self.recorder, &self.in_program)
-    }
+    /// Version 0.7 does not tell them.
+    #[serde(default = "ProfilerKinds::all")]
+    kinds: ProfilerKinds,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -123,7 +84,9 @@ impl InstanceSum for QuantitySum {
 
         let gaps = self.gaps.entry(instance.service().to_owned()).or_default();
         instance.presence.covered.iter().for_each(|extent| cover(&mut gaps.covered, *extent));
-        gaps.profilers.add(instance, &groups);
+        if let Some(series) = instance.series().next() {
+            gaps.kinds.insert(ProfilerKind::of(&series.labels));
+        }
         if !instance.presence.missing.is_empty() {
             let missing = instance.presence.missing.clone();
             self.bytes += size_of::<InstanceGaps>() + size_of_val(&*groups) + size_of_val(&*missing);
@@ -137,7 +100,7 @@ impl QuantitySum {
     /// The caller must limit the number of steps. `max_bytes` limits the memory of the groups.
     pub fn new(kind: QuantityKind, range: TimeRange, options: QuantityOptions, max_bytes: usize) -> Self {
         let steps = Steps::new(NanosRange::of(range), options.step_ms);
-        let total = Totals::new(steps, options.exemplars);
+        let total = Totals::new(steps, &options);
         QuantitySum {
             kind,
             steps,
@@ -191,12 +154,9 @@ impl QuantitySum {
 
     /// Counts the missing data, and marks work that may count twice. The sum must have all selected instances of its services.
     pub fn end_services(&mut self) {
-        for ServiceGaps { mut covered, instances, mut profilers } in std::mem::take(&mut self.gaps).into_values() {
-            if profilers.have_overlapped() {
+        for ServiceGaps { mut covered, instances, kinds } in std::mem::take(&mut self.gaps).into_values() {
+            if kinds.are_several() {
                 self.total.marks.insert(Mark::TWO_PROFILERS);
-                for group in profilers.outside_groups {
-                    self.groups[group].marks.insert(Mark::TWO_PROFILERS);
-                }
             }
             unite(&mut covered);
             for InstanceGaps { groups, missing } in instances {
@@ -281,7 +241,7 @@ impl QuantitySum {
         if let Some(number) = self.numbers.get(&labels) {
             return Ok(*number);
         }
-        let totals = Totals::new(self.steps, self.options.exemplars);
+        let totals = Totals::new(self.steps, &self.options);
         let texts = labels.iter().map(|pair| size_of_val(pair) + pair.0.len() + pair.1.len());
         self.bytes += totals.bytes() + texts.sum::<usize>();
         budget::within(self.bytes, self.max_bytes)?;
@@ -309,12 +269,7 @@ impl QuantitySum {
         for (service, more) in other.gaps {
             let gaps = self.gaps.entry(service).or_default();
             gaps.covered.extend(more.covered);
-            let Profilers { ebpf, not_ebpf, recorder, in_program, outside_groups } = more.profilers;
-            gaps.profilers.ebpf.extend(ebpf);
-            gaps.profilers.not_ebpf.extend(not_ebpf);
-            gaps.profilers.recorder.extend(recorder);
-            gaps.profilers.in_program.extend(in_program);
-            gaps.profilers.outside_groups.extend(outside_groups.iter().filter_map(|number| new_numbers.get(number)));
+            gaps.kinds.merge(more.kinds);
             for InstanceGaps { groups, missing } in more.instances {
                 let groups = groups.iter().filter_map(|number| new_numbers.get(number)).copied().collect();
                 gaps.instances.push(InstanceGaps { groups, missing });
@@ -346,6 +301,24 @@ impl QuantitySum {
         self.groups.iter_mut().chain([&mut self.total]).for_each(Totals::forget_instances);
     }
 
+    /// Whether a service in it has profiles of several [kinds](ProfilerKind) of profilers.
+    pub fn has_two_profilers(&self) -> bool {
+        self.total.marks.contains(Mark::TWO_PROFILERS)
+    }
+
+    /// Adds a mark to the total and all groups, or removes it.
+    pub fn set_mark(&mut self, mark: Mark, applies: bool) {
+        for totals in self.groups.iter_mut().chain([&mut self.total]) {
+            totals.marks.set(mark, applies);
+        }
+    }
+
+    /// Returns the time with data of each group.
+    pub fn covered_by_group(&self) -> BTreeMap<LabelList, CoveredTime> {
+        let time = |number: usize| CoveredTime::of(self.groups[number].covered().to_vec());
+        self.numbers.iter().map(|(labels, number)| (labels.clone(), time(*number))).collect()
+    }
+
     /// Returns the time with data for each value of a label of [`QuantityOptions::group_by`].
     pub fn covered_by(&self, label: &str) -> BTreeMap<String, CoveredTime> {
         let mut extents = BTreeMap::<&str, Vec<NanosRange>>::new();
@@ -371,7 +344,7 @@ impl QuantitySum {
         groups.sort_by(|a, b| b.0.total_cmp(&a.0));
         let total_groups = groups.len();
         let rest = (options.limit > 0 && total_groups > options.limit).then(|| {
-            let mut rest = Totals::new(steps, false);
+            let mut rest = Totals::new(steps, &QuantityOptions::default());
             groups.drain(options.limit..).for_each(|(_, _, group)| rest.merge(&group));
             rest.limit_to(&total);
             rest.finish(kind, whole, has_steps)

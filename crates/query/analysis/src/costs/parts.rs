@@ -19,6 +19,7 @@ use foldhash::HashMap;
 use super::CostsRequest;
 use super::rows::Side;
 use crate::known_time::DataTimes;
+use crate::profilers::CountedPart;
 use crate::quantities::{finished, quantity_query, without_end};
 use crate::select::CheckedSelect;
 use crate::session::Session;
@@ -121,6 +122,7 @@ impl Session {
             });
         }
         let Some(data) = self.measure(&mut all).await? else { return Ok((report, Vec::new())) };
+        let mut all = self.by_profiler(all).await?;
         all.retain(|of_type| !of_type.parts.is_empty());
 
         report.is_short_run = request.reads_as_amount(QuantityKind::of(&best), data.first_ms, data.last_ms);
@@ -147,6 +149,47 @@ impl Session {
         let types: BTreeSet<&ProfileType> = all.iter().map(|of_type| &of_type.wanted.profile_type).collect();
         report.profile_types = types.into_iter().map(ToString::to_string).collect();
         Ok((report, all))
+    }
+
+    /// Divides the parts that were measured without some profiles, because summaries have the functions of all.
+    async fn by_profiler(&self, measured: Vec<Parts>) -> Result<Vec<Parts>, Fault> {
+        let mut divisions = Vec::new();
+        for of_type in &measured {
+            divisions.push(self.division_of(of_type.wanted.over(of_type.range).select).await?);
+        }
+        let mut all = Vec::new();
+        for (of_type, division) in measured.into_iter().zip(divisions) {
+            if division.is_empty() {
+                all.push(of_type);
+                continue;
+            }
+            let mut divided = Vec::new();
+            for CountedPart { part, .. } in division.iter() {
+                let mut wanted = of_type.wanted.clone();
+                wanted.selector.matchers.extend(part.services.matchers.iter().cloned());
+                let range = of_type.range.cut(part.range);
+                divided.push(Parts {
+                    side: of_type.side,
+                    wanted,
+                    range,
+                    group_by: of_type.group_by.clone(),
+                    parts: Vec::new(),
+                });
+            }
+            self.measure(&mut divided).await?;
+            let numbers = of_type.numbers();
+            for (of_profiler, counted) in divided.iter_mut().zip(division.iter()) {
+                for part in &mut of_profiler.parts {
+                    part.marks.set(Mark::TWO_PROFILERS, counted.is_guess);
+                    // The other profiler has the rest of the time.
+                    if let Some(at) = numbers.get(&(&*part.service, &*part.value)) {
+                        part.covered_seconds = of_type.parts[*at].covered_seconds;
+                    }
+                }
+            }
+            all.extend(divided);
+        }
+        Ok(all)
     }
 
     /// Fills in the parts, with amounts as their costs. Returns the times of their data.

@@ -198,8 +198,10 @@ impl Plan {
 
     fn add(&mut self, choice: Choice, selection: Selection, needs: &Needs) {
         let Choice { summary, range, lacks_samples, is_final } = choice;
-        let Selection { services, groups, label_sets, missed, is_mostly_missed, lacks_history } = selection;
+        let Selection { services, groups, label_sets, missed, is_mostly_missed, lacks_history, lacks_label } =
+            selection;
         self.listing.completeness.add_if(lacks_history, Missing::History);
+        self.listing.completeness.add_if(lacks_label, Missing::DroppedLabel);
         if is_day(&summary) && missed.len() > if lacks_samples || needs.prefers_hours { 0 } else { MAX_MISSED_IN_DAY } {
             self.coarse_days.push(summary.window);
         }

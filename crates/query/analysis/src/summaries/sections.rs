@@ -5,7 +5,10 @@ use std::sync::Arc;
 
 use flamestore_contract::{DeletedPart, DeletedProfiles, FoundSummary, SharedLabels, SummaryFiles};
 use flamestore_flamegraph::summary::{Section, SectionScope, SummaryFile, may_divide};
+use flamestore_model::dropped::{DROPPED_LABEL, UsedLabels};
 use flamestore_model::labels::names::{OTEL, PROFILE_TYPE, SERVICE_NAME, SPAN_NAME};
+use flamestore_model::marks::Mark;
+use flamestore_model::profilers::{PROFILER_LABELS, ProfilerKinds};
 use flamestore_model::senders::{MARK_LABELS, MarkFinder};
 use flamestore_model::{Fault, Label, LabelSet, Matcher, Selector, TimeRange, value_of};
 use flamestore_tasks::blocking;
@@ -36,6 +39,8 @@ pub(super) struct Selection {
     /// Most services are missed, so one read of all samples is cheaper than one for each of them.
     pub(super) is_mostly_missed: bool,
     pub(super) lacks_history: bool,
+    /// Profiles that are gone have lost a label of the query.
+    pub(super) lacks_label: bool,
 }
 
 /// A selection in progress.
@@ -132,6 +137,12 @@ impl Question {
         names.any(|name| name == SPAN_NAME || (is_day(summary) && name != SERVICE_NAME && may_divide(name)))
     }
 
+    /// A list of values has those that are stored, so it lacks nothing.
+    fn used_labels(&self) -> Option<UsedLabels<'_>> {
+        let group_by: &[String] = if self.needs.content == Content::LabelValues { &[] } else { &self.needs.labels };
+        UsedLabels::of(&self.selector, group_by)
+    }
+
     /// Returns whether the answer already has all that a section could add.
     fn knows(&self, section: &Section) -> bool {
         let is_asked = |name: &str| self.needs.labels.iter().any(|asked| asked == name);
@@ -174,10 +185,24 @@ impl Selecting {
     fn with_services(mut self) -> Result<Self, Fault> {
         let (question, sections) = (self.question.clone(), self.sections.clone());
         let names = self.compared_labels();
-        let needs_marks = matches!(question.needs.content, Content::Load | Content::Code(_));
-        let is_read = |name: &str| names.iter().any(|it| it == name) || (needs_marks && MARK_LABELS.contains(&name));
+        let of_marks: &[&str] = match question.needs.content {
+            Content::Load | Content::Code(_) => &MARK_LABELS,
+            Content::Totals | Content::Tree => &PROFILER_LABELS,
+            Content::LabelNames | Content::LabelValues => &[],
+        };
+        let used = question.used_labels();
+        let is_read =
+            |name: &str| names.iter().any(|it| it == name) || of_marks.contains(&name) || name == DROPPED_LABEL;
         for section in sections.iter().filter(|section| question.admits(&section.service) && !question.knows(section)) {
             let labels = SharedLabels::parse_only(&section.labels, &is_read)?;
+            if used.as_ref().is_some_and(|used| labels.may_have_lost(used)) {
+                // Samples tell which series and times have lost the label.
+                if !self.choice.is_final {
+                    self.miss(section);
+                    continue;
+                }
+                self.found.lacks_label = true;
+            }
             match self.verdict(section, &labels) {
                 Verdict::Excluded => {}
                 Verdict::Chosen => self.choose(section, &labels)?,
@@ -194,16 +219,24 @@ impl Selecting {
             if groups.is_empty() {
                 self.miss(&section);
             }
+            let first_chosen = self.found.groups.len();
+            let mut profilers = ProfilerKinds::default();
             for group in groups {
                 let labels = of_service.of_group(SharedLabels::parse(&group.labels)?);
                 match self.verdict(group, &labels) {
                     Verdict::Excluded => {}
                     Verdict::Chosen => {
+                        profilers.merge(labels.profilers());
                         // Only the section of the service stores them.
                         let symbol_tables = section.symbol_tables.clone();
                         self.choose(&Section { symbol_tables, ..group.clone() }, &labels)?;
                     }
                     Verdict::NeedsGroups | Verdict::NeedsSamples => self.miss(group),
+                }
+            }
+            if profilers.are_several() {
+                for chosen in &mut self.found.groups[first_chosen..] {
+                    chosen.marks.insert(Mark::TWO_PROFILERS);
                 }
             }
         }
@@ -272,7 +305,9 @@ impl Selecting {
             Content::Code(_) => needs.is_code_of_cpu_time(),
             Content::LabelNames | Content::Tree => false,
         };
-        if has_content && unknown.all(|name| may_divide(name)) { Verdict::NeedsGroups } else { Verdict::NeedsSamples }
+        // The type is undecided if only some series are of OpenTelemetry.
+        let is_in_groups = unknown.all(|name| may_divide(name) || name == PROFILE_TYPE);
+        if has_content && is_in_groups { Verdict::NeedsGroups } else { Verdict::NeedsSamples }
     }
 
     fn choose(&mut self, section: &Section, labels: &SharedLabels) -> Result<(), Fault> {

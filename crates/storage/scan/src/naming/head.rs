@@ -2,12 +2,13 @@
 
 use std::collections::BTreeSet;
 use std::fmt;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 
 use flamestore_head::DatasetHead;
 use flamestore_memory::{Budget, CacheMemory, Release};
-use flamestore_model::{BuildId, Select};
+use flamestore_model::dropped::DROPPED_LABEL;
+use flamestore_model::{BuildId, Select, StoredSeries};
 use flamestore_stacks::native::{UsedTables, unnamed_locations};
 use flamestore_stacks::{Reinterner, Symbols};
 use parking_lot::{MappedRwLockReadGuard, Mutex, RwLock, RwLockReadGuard, RwLockWriteGuard};
@@ -20,6 +21,8 @@ pub struct SharedHead {
     head: RwLock<DatasetHead>,
     builds: Mutex<Builds>,
     names: OnceLock<Arc<HeadNames>>,
+    /// Queries read it without the lock.
+    has_dropped_labels: AtomicBool,
 }
 
 /// The builds of the unnamed locations of a head.
@@ -40,7 +43,23 @@ struct HeadNames {
 
 impl SharedHead {
     pub fn new(head: DatasetHead) -> Self {
-        SharedHead { head: RwLock::new(head), builds: Mutex::default(), names: OnceLock::new() }
+        SharedHead {
+            head: RwLock::new(head),
+            builds: Mutex::default(),
+            names: OnceLock::new(),
+            has_dropped_labels: false.into(),
+        }
+    }
+
+    /// Must be called before the series are appended.
+    pub fn note_series(&self, series: &[StoredSeries]) {
+        if series.iter().any(|one| one.labels.get(DROPPED_LABEL).is_some()) {
+            self.has_dropped_labels.store(true, Ordering::Release);
+        }
+    }
+
+    pub(crate) fn has_dropped_labels(&self) -> bool {
+        self.has_dropped_labels.load(Ordering::Acquire)
     }
 
     pub fn read(&self) -> RwLockReadGuard<'_, DatasetHead> {

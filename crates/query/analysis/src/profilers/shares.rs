@@ -1,0 +1,175 @@
+//! The rule for profilers of one service: each counts in the pods and at the times in which no better one ran.
+
+use std::collections::BTreeMap;
+
+use flamestore_flamegraph::quantity::CoveredTime;
+use flamestore_model::kubernetes::POD_LABELS;
+use flamestore_model::{Fault, Labels, Matcher, TimeRange};
+
+/// Other labels of processes, such as `instance`, can have different values for the profilers of one process.
+const HOST_LABELS: [&str; 4] = ["hostname", "host.name", "host_name", "host"];
+/// Profilers that start or end within this time do so together.
+const SAME_TIME_SECONDS: f64 = 60.0;
+/// A profiler counts in at most this many gaps of better ones, because each gap is a read of its own.
+const MAX_GAPS: usize = 64;
+/// A regular expression has a limited size.
+const MAX_LISTED_PLACES: usize = 200;
+
+/// The labels that can name the place of a process, the best first.
+pub(crate) fn place_labels() -> impl Iterator<Item = &'static str> {
+    POD_LABELS.into_iter().chain(HOST_LABELS)
+}
+
+/// The time and the places in which one profiler of a service ran.
+pub(crate) struct Activity {
+    pub(crate) time: CoveredTime,
+    /// `None` if the labels do not tell.
+    pub(crate) places: Option<Places>,
+}
+
+/// Pods or hosts.
+pub(crate) struct Places {
+    label: &'static str,
+    /// A place without a time has that of its profiler.
+    times: BTreeMap<String, Option<CoveredTime>>,
+}
+
+/// The profiles of a profiler that count beside better ones.
+pub(crate) struct Shares {
+    pub(crate) list: Vec<Share>,
+    /// It ran alone in more gaps than are read.
+    pub(crate) lacks_gaps: bool,
+}
+
+pub(crate) struct Share {
+    /// `None` for all.
+    pub(crate) places: Option<Matcher>,
+    pub(crate) range: TimeRange,
+}
+
+impl Places {
+    /// Takes the best label that all series of a profiler have.
+    pub(crate) fn of(series: &[(&Labels, Option<&CoveredTime>)]) -> Option<Places> {
+        let label = place_labels().find(|name| series.iter().all(|(labels, _)| labels.get(name).is_some()))?;
+        let mut times = BTreeMap::<String, Option<CoveredTime>>::new();
+        for (labels, time) in series {
+            let known = times.entry(labels.get(label)?.to_owned()).or_default();
+            *known = time.map(|time| CoveredTime::union(known.iter().chain([time])));
+        }
+        (!times.is_empty()).then_some(Places { label, times })
+    }
+}
+
+impl Activity {
+    /// Whether the labels tell which places both have seen. Labels of different meanings do so only if they have a value in
+    /// common, as the name of a pod is also the name of its host.
+    pub(crate) fn is_comparable_with(&self, other: &Activity) -> bool {
+        let has_same_label = self.places.as_ref().zip(other.places.as_ref()).is_some_and(|(a, b)| a.label == b.label);
+        has_same_label || self.has_same_names_as(other)
+    }
+
+    /// Whether both certainly give a place the same name. The name of a host can be that of a container or of its machine.
+    pub(crate) fn has_same_names_as(&self, other: &Activity) -> bool {
+        let (Some(own), Some(theirs)) = (&self.places, &other.places) else { return false };
+        (self.has_pods() && other.has_pods()) || own.times.keys().any(|place| theirs.times.contains_key(place))
+    }
+
+    pub(crate) fn has_pods(&self) -> bool {
+        self.places.as_ref().is_some_and(|places| POD_LABELS.contains(&places.label))
+    }
+
+    /// The time in all its places together.
+    pub(crate) fn place_seconds(&self) -> f64 {
+        let Some(places) = &self.places else { return self.time.seconds() };
+        places.times.values().map(|time| time.as_ref().unwrap_or(&self.time).seconds()).sum()
+    }
+
+    /// Returns `None` if all its profiles count.
+    pub(crate) fn shares_beside(&self, better: &[&Activity]) -> Result<Option<Shares>, Fault> {
+        let taken = CoveredTime::union(better.iter().map(|other| &other.time));
+        if !runs_beside(&self.time, &taken) {
+            return Ok(None);
+        }
+        let of_service = Vec::from_iter(filled(&self.time, taken.gaps()));
+        let Some(places) = self.places.as_ref().filter(|_| better.iter().all(|it| self.is_comparable_with(it))) else {
+            let lacks_gaps = of_service.len() > MAX_GAPS;
+            let list = largest_first(of_service).map(|range| Share { places: None, range }).collect();
+            return Ok(Some(Shares { list, lacks_gaps }));
+        };
+
+        let common = Vec::from_iter(of_service.into_iter().map(|(_, gap)| gap));
+        let mut alone = Vec::new();
+        let mut in_gaps = BTreeMap::<(i64, i64), (f64, Vec<&str>)>::new();
+        for place in places.times.keys() {
+            let own = self.time_in(place).unwrap_or(&self.time);
+            let taken = CoveredTime::union(better.iter().filter_map(|other| other.time_in(place)));
+            if !runs_beside(own, &taken) {
+                alone.push(place.as_str());
+                continue;
+            }
+            for (seconds, gap) in filled(own, taken.gaps().flat_map(|gap| split_at(gap, &common))) {
+                let (all_seconds, names) = in_gaps.entry((gap.from_nanos, gap.to_nanos)).or_default();
+                *all_seconds += seconds;
+                names.push(place);
+            }
+        }
+        if alone.len() == places.times.len() {
+            return Ok(None);
+        }
+        let lacks_gaps = in_gaps.len() > MAX_GAPS;
+        let mut gaps = Vec::new();
+        for ((from_nanos, to_nanos), (seconds, names)) in in_gaps {
+            gaps.push((seconds, (TimeRange { from_nanos, to_nanos }, names)));
+        }
+        let mut list = Vec::new();
+        for (range, names) in [(TimeRange::ALL, alone)].into_iter().chain(largest_first(gaps)) {
+            // Summaries can answer without a condition on pods.
+            if names.len() == places.times.len() {
+                list.push(Share { places: None, range });
+                continue;
+            }
+            for some in names.chunks(MAX_LISTED_PLACES) {
+                list.push(Share { places: Some(Matcher::any_of(places.label, some.iter().copied())?), range });
+            }
+        }
+        Ok(Some(Shares { list, lacks_gaps }))
+    }
+
+    fn time_in(&self, place: &str) -> Option<&CoveredTime> {
+        Some(self.places.as_ref()?.times.get(place)?.as_ref().unwrap_or(&self.time))
+    }
+}
+
+/// Whether a profiler would count work again that the time `taken` has.
+pub(crate) fn runs_beside(own: &CoveredTime, taken: &CoveredTime) -> bool {
+    let overlap = own.seconds() + taken.seconds() - CoveredTime::union([own, taken]).seconds();
+    overlap > SAME_TIME_SECONDS.min(own.seconds() / 2.0)
+}
+
+/// Returns the gaps in which a profiler ran, each with its seconds there.
+fn filled(own: &CoveredTime, gaps: impl Iterator<Item = TimeRange>) -> impl Iterator<Item = (f64, TimeRange)> {
+    gaps.map(|gap| (own.seconds_within(gap), gap)).filter(|(seconds, _)| *seconds > SAME_TIME_SECONDS)
+}
+
+/// Cuts the gap of a pod at the sorted gaps of its service. No two pods have equal gaps, but these pieces are one read for all.
+fn split_at(gap: TimeRange, common: &[TimeRange]) -> Vec<TimeRange> {
+    let mut pieces = Vec::new();
+    let mut rest = gap;
+    for inner in common.iter().filter(|inner| gap.covers(**inner)) {
+        if rest.from_nanos < inner.from_nanos {
+            pieces.push(TimeRange { to_nanos: inner.from_nanos - 1, ..rest });
+        }
+        pieces.push(*inner);
+        if inner.to_nanos == gap.to_nanos {
+            return pieces;
+        }
+        rest.from_nanos = inner.to_nanos + 1;
+    }
+    pieces.push(rest);
+    pieces
+}
+
+fn largest_first<T>(mut gaps: Vec<(f64, T)>) -> impl Iterator<Item = T> {
+    gaps.sort_by(|a, b| b.0.total_cmp(&a.0));
+    gaps.into_iter().take(MAX_GAPS).map(|(_, gap)| gap)
+}
