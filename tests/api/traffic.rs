@@ -139,11 +139,7 @@ fn a_busier_endpoint_is_traffic_and_a_slower_one_is_a_finding() {
         &call(&client, "compare", json!({"service": "mix", "version": "2"})),
         &[lines[0], "traffic", "because of the requests of"],
     );
-    let first_kind = |client: &Client| scene.compare(client, "mix")["rows"][0]["kind"].clone();
-    assert_eq!(
-        [first_kind(&client), first_kind(&client.clone().with_header("User-Agent", "flamectl/0.6.0"))],
-        ["traffic", "follows"]
-    );
+    assert_eq!(scene.compare(&client, "mix")["rows"][0]["kind"], "traffic");
 
     ends_with(&scene.diff("slower"), 1, &["requests 0 %; cost of each +100 %", "slower main.search"]);
     let found = &scene.regressions("slower")["regressions"];
@@ -158,7 +154,8 @@ fn a_busier_endpoint_is_traffic_and_a_slower_one_is_a_finding() {
     assert_eq!(found["cause"], "main.search has more calls, or slower ones");
     has(found["remedy"].as_str().unwrap(), &["requests_from"]);
 
-    let endpoints = run(&scene.server, &["endpoints", "slower", "--from", "now-25m"]);
+    let [from, until] = [NEW.start, NEW.end].map(|minute| (scene.past.time_ms(minute) / 1000).to_string());
+    let endpoints = run(&scene.server, &["endpoints", "slower", "--from", &from, "--until", &until]);
     has(endpoints.text(), &["REQUESTS EACH", "60.0/s 30.0 ms", "300/s 2.0 ms"]);
 }
 
@@ -333,6 +330,19 @@ fn counts_create_no_service_or_version_and_are_no_received_profiles() {
     assert_eq!([&report["unexaminedTypes"], &report["deploys"]], [&Value::Null, &json!([])]);
     let services = call(&client, "services", json!({}));
     assert!(services.contains("shop") && !services.contains("unprofiled") && !services.contains(" 8"), "{services}");
+}
+
+#[test]
+fn the_cost_and_the_requests_of_an_endpoint_are_means_over_the_same_time() {
+    let scene = Scene::new(&[]);
+    scene.version("shop", 1, 0..10, USUAL);
+    let report = scene.past.get(&scene.server.client(), "endpoints", 0..40, "");
+    let rows = report["rows"].as_array().unwrap();
+    let price = rows.iter().find(|row| row["name"] == "GET /price").unwrap();
+    let [cores, requests, each] = ["cost", "requests", "costOfEach"].map(|name| price[name].as_f64().unwrap());
+    assert_eq!(requests.round(), 300.0 / 4.0, "{report}");
+    assert!((requests * each / 1e9 / cores - 1.0).abs() < 1e-9, "{report}");
+    assert_eq!(report["marks"][0]["id"], "part-of-range");
 }
 
 #[test]

@@ -5,12 +5,15 @@ use std::collections::BTreeMap;
 use flamestore_contract::Query;
 use flamestore_flamegraph::quantity::QuantityOptions;
 use flamestore_model::labels::names::SERVICE_NAME;
+use flamestore_model::marks::Mark;
 use flamestore_model::meaning::table::REQUESTS;
+use flamestore_model::measure::Gauge;
 use flamestore_model::short_types::ChosenType;
-use flamestore_model::{Fault, Matcher, QuantityKind, QueryText, Select, TimeRange};
+use flamestore_model::{Fault, Matcher, ProfileType, QuantityKind, QueryText, Select, TimeRange};
 use flamestore_report::costs::CostReport;
 use flamestore_report::endpoints::{EndpointReport, EndpointRow};
 use flamestore_report::spans::{SPAN_NAME, SpanReport};
+use flamestore_report::wording::cost_unit;
 use foldhash::HashMap;
 use futures::{FutureExt, StreamExt, TryStreamExt};
 use serde::{Deserialize, Serialize};
@@ -97,6 +100,10 @@ impl Session {
             let has_earlier = names.earlier_total.is_some_and(|total| total > 0.0)
                 && seconds(&running_earlier) >= MIN_EARLIER_TIME * seconds(&running);
             report.marks |= names.marks;
+            // Costs show a short run as an amount, but these rows are always means.
+            if names.is_short_run {
+                report.marks.insert(Mark::PART_OF_RANGE);
+            }
             report.matched += names.matched - names.rows.iter().filter(|row| row.name.is_empty()).count();
             report.rows.extend(names.rows.into_iter().filter(|row| !row.name.is_empty()).map(|row| EndpointRow {
                 service: service.clone(),
@@ -109,10 +116,12 @@ impl Session {
             report.rows.sort_by(|a, b| b.cost.total_cmp(&a.cost));
             report.rows.truncate(limit);
         }
+        let (scale, _) = cost_unit(Gauge::of_type(&ProfileType::parse(&report.profile_type)?));
         for row in &mut report.rows {
             if let Some(traffic) = traffic.get(&row.service) {
                 row.cost_of_each = traffic.cost_of_each_in(&row.name);
-                row.requests = row.cost_of_each.map(|_| traffic.requests.of_endpoint(&row.name));
+                // The rates of the traffic are means over the time with counts, and the cost is one over the range.
+                row.requests = row.cost_of_each.map(|each| row.cost / (each * scale));
             }
         }
         add_spans(&mut report.rows, spans);
