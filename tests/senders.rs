@@ -14,6 +14,7 @@ mod instances;
 mod kinds;
 mod pages;
 mod replay;
+mod table;
 mod together;
 mod totals;
 
@@ -67,5 +68,9 @@ fn a_profile_means_the_same_on_every_page_whoever_sent_it() {
     }
     faults.extend(together::faults(&client, &folders));
     faults.extend(dashboard::faults(&client, &folders));
+    for source in ["go-shop", "go-scrape"] {
+        faults.extend(faults_of(source, vec![replay::send_source(&client, source)]));
+    }
+    faults.extend(table::faults(&client));
     assert!(faults.is_empty(), "{} faults:\n{}", faults.len(), faults.join("\n"));
 }

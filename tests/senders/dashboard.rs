@@ -13,15 +13,15 @@ use super::{Checked, faults_of};
 const DASHBOARD: &str = include_str!("../../deploy/grafana/dashboards/profiling.json");
 const DATA_SOURCE: &str = "grafana-pyroscope-datasource";
 const BY_INSTANCE: &str = "By instance";
-/// The first is that of the shipped data sources. Grafana adds the second with its toggle for UTF-8 names.
-const HEADERS: [(&str, &str); 2] = [("X-Flamestore-Client", "grafana"), ("Accept", "*/*; allow-utf8-labelnames=true")];
+/// Grafana forwards the first from a panel, and adds the second with its toggle for UTF-8 names.
+const HEADERS: [(&str, &str); 2] = [("X-Grafana-Org-Id", "1"), ("Accept", "*/*; allow-utf8-labelnames=true")];
 
 const STEP_SECONDS: i64 = 15;
 const LONG_STEP_SECONDS: i64 = 600;
 /// The sample types of gauges.
 const GAUGES: [&str; 4] = ["goroutine", "inuse_objects", "inuse_space", "live"];
 /// Grafana divides all other types in bytes by the step.
-const UNDIVIDED_BYTES: &str = "memory:inuse_space:bytes:space:bytes";
+const UNDIVIDED_BYTES: [&str; 2] = ["memory:inuse_space:bytes:space:bytes", "heap:inuse_space:bytes:cpu:nanoseconds"];
 const HEIGHT_TOLERANCE: f64 = 0.1;
 
 /// The values of the variables.
@@ -89,7 +89,7 @@ impl Choice<'_> {
     }
 
     fn is_divided_gauge(&self) -> bool {
-        self.profile_type.split(':').nth(2) == Some("bytes") && self.profile_type != UNDIVIDED_BYTES
+        self.profile_type.split(':').nth(2) == Some("bytes") && !UNDIVIDED_BYTES.contains(&self.profile_type)
     }
 }
 

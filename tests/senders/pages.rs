@@ -62,8 +62,10 @@ impl Pages<'_> {
         self.call("LabelValues", &selection, json!({"name": "__profile_type__", "matchers": [selection.selector]}))
     }
 
+    /// Returns the sum of the samples, also of a gauge.
     pub(super) fn flame_graph_total(&self, selection: &Selection) -> Result<f64, String> {
-        let answer = self.call("SelectMergeStacktraces", selection, json!({"maxNodes": 16}))?;
+        let request = json!({"maxNodes": 16, "aggregation": "TIME_SERIES_AGGREGATION_TYPE_SUM"});
+        let answer = self.call("SelectMergeStacktraces", selection, request)?;
         Ok(number(&answer["flamegraph"]["total"]))
     }
 

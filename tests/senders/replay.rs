@@ -1,6 +1,8 @@
 //! Sends the recordings.
 
 use std::collections::BTreeMap;
+use std::fs;
+use std::path::Path;
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
@@ -18,6 +20,30 @@ struct Captured {
     path: String,
     headers: BTreeMap<String, String>,
     body: String,
+}
+
+/// The `source.json` of a recording among the conformance cases.
+#[derive(Deserialize)]
+struct Source {
+    requests: Vec<SourceRequest>,
+}
+
+#[derive(Deserialize)]
+struct SourceRequest {
+    path: String,
+    query: String,
+    headers: BTreeMap<String, String>,
+    /// The name of a file.
+    body: String,
+}
+
+pub(super) fn send_source(client: &Client, name: &str) -> Checked {
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("conformance/cases/sources").join(name);
+    let source: Source = serde_json::from_slice(&fs::read(folder.join("source.json")).unwrap()).unwrap();
+    for SourceRequest { path, query, headers, body } in source.requests {
+        post(client, &format!("{path}?{query}"), &headers, &fs::read(folder.join(body)).unwrap())?;
+    }
+    Ok(())
 }
 
 pub(super) fn send(client: &Client, folder: &Folder, upload: &Upload) -> Checked {

@@ -174,7 +174,7 @@ pub const OBJECTS_IN_USE: Meaning = Meaning {
 pub const ALLOCATION_SAMPLES: Meaning = Meaning {
     title: "Allocation samples",
     group: "Memory",
-    description: "Counts the samples of the profiler, not the objects allocated",
+    description: "Counts the samples of the profiler. Only .NET 10 scales them up to objects",
     dimension: Some(Dimension::Count),
     spellings: &[plain("[^:]*:(alloc_sample_objects|alloc_samples|object_sampler:count)")],
     ..RATE
