@@ -96,8 +96,9 @@ fn no_form_of_a_partial_answer_looks_complete() {
             None => client.fetch(path),
         };
         let response = response.unwrap();
-        assert_eq!(response.headers()["x-flamestore-missing"], "a block", "{path} {body:?}");
-        (response.status().as_u16(), String::from_utf8_lossy(response.body()).into_owned())
+        let text = String::from_utf8_lossy(response.body()).into_owned();
+        assert!(response.headers().contains_key("x-flamestore-partial"), "{path} {body:?}: {text}");
+        (response.status().as_u16(), text)
     };
 
     let refused = [

@@ -24,7 +24,7 @@ fn every_output_format_shows_the_profile() {
     let table = query("table");
     let row = table.text().lines().find(|l| l.ends_with("  decode")).expect("a row of decode");
     assert_eq!(row.split_whitespace().collect::<Vec<_>>().join(" "), "300 ms 60.00% 300 ms 60.00% decode");
-    assert!(table.text().contains("total 500 ms, 5 functions"), "{table:?}");
+    assert!(table.text().contains("total 500 ms [Assumed sample rate, Assumed clock], 5 functions"), "{table:?}");
     assert!(!table.text().contains('\x1b'), "the output must have no colours without a terminal");
 
     let folded = query("collapsed");
