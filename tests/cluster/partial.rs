@@ -74,13 +74,18 @@ fn clients_that_read_no_headers_see_a_partial_answer_in_its_body() {
 #[test]
 fn no_form_of_a_partial_answer_looks_complete() {
     let mut single = Server::start(&["-compactor.block-cleanup-enabled=false"]);
-    push(&single.client(), "api", 7);
+    // The description of a block has its services and types, so only other labels need its files.
+    let push_pod = |server: &Server, pod: &str| {
+        let path = format!("/ingest?name=api.cpu%7Bpod={pod}%7D&format=folded&from={0}&until={0}", now());
+        assert_eq!(server.client().post(&path, "text/plain", &[], b"main 3\n").unwrap().0, 200);
+    };
+    push_pod(&single, "a");
     single.stop();
     for file in files(&single.bucket()).iter().filter(|file| file.extension().is_some_and(|it| it == "parquet")) {
         std::fs::write(file, "").unwrap();
     }
     single.start_again();
-    push(&single.client(), "api", 3);
+    push_pod(&single, "b");
     let [start, end] = [now() - 3600, now() + 60].map(|seconds| seconds * 1000);
     let selection = json!({ "profileTypeID": CPU, "labelSelector": "{}", "start": start, "end": end });
     let call = |method: &str, more: Value| {
@@ -128,12 +133,12 @@ fn no_form_of_a_partial_answer_looks_complete() {
     let marked = [
         call("SelectHeatmap", json!({ "step": 60, "queryType": "HEATMAP_QUERY_TYPE_INDIVIDUAL" })),
         call("Diff", json!({ "left": selection, "right": selection })),
-        call("LabelValues", json!({ "name": "service_name" })),
+        call("LabelValues", json!({ "name": "pod" })),
         call("LabelNames", json!({})),
         call("Series", json!({})),
         get("/api/v1/query?query=api"),
         get("/api/v1/query?query=api&format=html"),
-        get("/pyroscope/label-values?label=service_name"),
+        get("/pyroscope/label-values?label=pod"),
         get("/pyroscope/labels?query=api"),
     ];
     for request in &marked {
@@ -141,7 +146,6 @@ fn no_form_of_a_partial_answer_looks_complete() {
         assert!(status == 200 && text.contains("incomplete"), "{request:?}: {status} {text}");
         assert!(!ask(&reads_headers, request).1.contains("incomplete"), "{request:?}");
     }
-    assert_eq!(ask(&single.client(), &call("ProfileTypes", json!({}))).0, 200);
 }
 
 #[test]
