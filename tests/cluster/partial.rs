@@ -74,7 +74,7 @@ fn clients_that_read_no_headers_see_a_partial_answer_in_its_body() {
 #[test]
 fn no_form_of_a_partial_answer_looks_complete() {
     let mut single = Server::start(&["-compactor.block-cleanup-enabled=false"]);
-    // The description of a block has its services and types, so only other labels need its files.
+    // The description of a block has its services, types and label names. Only the values of other labels need its files.
     let push_pod = |server: &Server, pod: &str| {
         let path = format!("/ingest?name=api.cpu%7Bpod={pod}%7D&format=folded&from={0}&until={0}", now());
         assert_eq!(server.client().post(&path, "text/plain", &[], b"main 3\n").unwrap().0, 200);
@@ -134,12 +134,12 @@ fn no_form_of_a_partial_answer_looks_complete() {
         call("SelectHeatmap", json!({ "step": 60, "queryType": "HEATMAP_QUERY_TYPE_INDIVIDUAL" })),
         call("Diff", json!({ "left": selection, "right": selection })),
         call("LabelValues", json!({ "name": "pod" })),
-        call("LabelNames", json!({})),
+        call("LabelNames", json!({ "matchers": [r#"{pod!="c"}"#] })),
         call("Series", json!({})),
         get("/api/v1/query?query=api"),
         get("/api/v1/query?query=api&format=html"),
         get("/pyroscope/label-values?label=pod"),
-        get("/pyroscope/labels?query=api"),
+        get("/pyroscope/labels?query=%7Bpod!=%22c%22%7D"),
     ];
     for request in &marked {
         let (status, text) = ask(&single.client(), request);
