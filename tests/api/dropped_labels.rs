@@ -11,7 +11,7 @@ use crate::flamectl::run;
 const CUSTOMERS: i64 = 200;
 const SAMPLE_NANOS: i64 = 10_000_000;
 
-fn push(client: &Client, time_ms: i64) {
+pub(super) fn push(client: &Client, time_ms: i64) {
     let mut writer = PprofWriter::new();
     writer.sample_type("cpu", "nanoseconds");
     writer.period("cpu", "nanoseconds", SAMPLE_NANOS);

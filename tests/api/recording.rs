@@ -126,6 +126,29 @@ fn recording_rules_write_the_mean_of_a_gauge() {
 }
 
 #[test]
+fn a_rule_that_uses_a_dropped_label_marks_its_samples() {
+    let receiver = WriteReceiver::start();
+    let flags = [write_to(receiver.addr()), "-ingester.max-global-series-per-tenant=100".to_owned()];
+    let mut server = start(&flags);
+    let mut by_customer = rule("by-customer");
+    by_customer["groupBy"] = json!(["customer"]);
+    for rule in [rule("all"), by_customer] {
+        server.client().call(UPSERT, &rule);
+    }
+    let end = recent_window();
+    super::dropped_labels::push(&server.client(), end * 1000 - 1000);
+    wait_until_recorded(&server.client());
+    restart_without_delay(&mut server, &flags);
+    wait_until_recorded(&server.client());
+    let samples = receiver.samples(end);
+    for (id, is_marked) in [("all", false), ("by-customer", true)] {
+        let own = Vec::from_iter(samples.iter().filter(|sample| sample.contains(&format!("profiles_rule_id={id} "))));
+        let has_mark = |sample: &&String| sample.contains("flamestore_incomplete=lacks a label that was dropped");
+        assert!(!own.is_empty() && own.iter().all(|sample| has_mark(sample) == is_marked), "{samples:?}");
+    }
+}
+
+#[test]
 fn recording_rules_catch_up_after_an_outage_of_the_receiver() {
     let (receiver, dir) = (WriteReceiver::start(), tempfile::tempdir().unwrap());
     let token = dir.path().join("token");

@@ -4,12 +4,10 @@
 
 use flamestore_analysis::Caller;
 use flamestore_flamegraph::{Diff, Flamegraph};
-use flamestore_model::{Fault, FaultId, Missing};
+use flamestore_model::{Fault, FaultId, INCOMPLETE_LABEL, Missing};
 use flamestore_proto::types::v1::{LabelPair, Series};
 
 use crate::remark;
-
-const LABEL: &str = "flamestore_incomplete";
 
 /// Returns what the body must say that it lacks. Fails if it is empty and all profiles may be in the missing part, because a
 /// client would show a time without profiles.
@@ -71,8 +69,8 @@ pub(crate) fn series<S: Default>(
             series.push(S::default());
         }
         for labels in series.iter_mut().map(labels_of) {
-            let at = labels.partition_point(|label| label.name.as_str() < LABEL);
-            labels.insert(at, LabelPair { name: LABEL.into(), value: lacking.clone() });
+            let at = labels.partition_point(|label| label.name.as_str() < INCOMPLETE_LABEL);
+            labels.insert(at, LabelPair { name: INCOMPLETE_LABEL.into(), value: lacking.clone() });
         }
     }
     Ok(series)
@@ -96,7 +94,7 @@ pub(crate) fn label_values(caller: &Caller, mut values: Vec<String>) -> Result<V
 /// Adds the label of partial series as the last name.
 pub(crate) fn label_names(caller: &Caller, mut names: Vec<String>) -> Result<Vec<String>, Fault> {
     if mark(caller, names.is_empty())?.is_some() {
-        names.push(LABEL.to_owned());
+        names.push(INCOMPLETE_LABEL.to_owned());
     }
     Ok(names)
 }

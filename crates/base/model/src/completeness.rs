@@ -114,6 +114,9 @@ impl Missing {
     }
 }
 
+/// The label that marks a series as partial, for clients that see no headers.
+pub const INCOMPLETE_LABEL: &str = "flamestore_incomplete";
+
 /// All that an answer lacks. The default is a complete answer.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Completeness(BTreeSet<Missing>);

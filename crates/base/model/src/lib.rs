@@ -39,7 +39,7 @@ pub mod values;
 pub mod web_url;
 
 pub use annotation::{Annotation, Note};
-pub use completeness::{Completeness, Missing};
+pub use completeness::{Completeness, INCOMPLETE_LABEL, Missing};
 pub use cost::{Cost, QueryCost};
 pub use fault::{Discard, Fault, FaultId, Kind};
 pub use filter::{Filter, Links};

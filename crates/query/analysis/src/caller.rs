@@ -64,6 +64,13 @@ impl Caller {
         caller
     }
 
+    /// Returns a caller whose report has the losses also in the background.
+    #[must_use]
+    pub fn reporting_losses(mut self) -> Self {
+        Arc::make_mut(&mut self.limits).reports_losses = true;
+        self
+    }
+
     /// Returns a caller that gets the sums of the snapshots of gauges, as from Pyroscope.
     #[must_use]
     pub fn summing_gauges(self) -> Self {

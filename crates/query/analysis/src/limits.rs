@@ -40,6 +40,9 @@ pub struct QueryLimits {
     /// A query-frontend of 0.7 sends none, and expects sums.
     #[serde(default)]
     pub values: ValueRules,
+    /// A request in the background goes on after a loss. With this, its report still has the loss.
+    #[serde(default)]
+    pub(crate) reports_losses: bool,
     pub version_labels: Vec<String>,
     pub(crate) own_code: Vec<String>,
     pub(crate) source_hosts: SourceHosts,

@@ -295,7 +295,7 @@ impl Session {
             return Err(Fault::of(FaultId::PartialResult, message));
         }
         self.has_missed_data.fetch_or(missing.without_losses().lacks_data(), Ordering::Relaxed);
-        self.report.add(answer.reads, missing);
+        self.report.add(answer.reads, if self.limits.reports_losses { &answer.completeness } else { missing });
         Ok(())
     }
 

@@ -10,7 +10,8 @@ use flamestore_flamegraph::quantity::{QuantityOptions, QuantitySeries};
 use flamestore_limits::recording_rule::RecordingRule;
 use flamestore_model::labels::names;
 use flamestore_model::{
-    Fault, FaultId, FrameFilter, FramePatterns, MatchOp, ProfileType, Selector, StackFilter, TreeQuery,
+    Fault, FaultId, FrameFilter, FramePatterns, INCOMPLETE_LABEL, MatchOp, ProfileType, Selector, StackFilter,
+    TreeQuery,
 };
 
 use super::remote_write::Samples;
@@ -75,12 +76,13 @@ impl RuleQuery {
         self.group_by.iter().map(|name| (name.clone(), self.fixed.get(name).cloned().unwrap_or_default())).collect()
     }
 
-    /// Returns the sums of each window, or the means of a gauge. A window with more than `max_series` has none.
+    /// Returns the sums of each window, or the means of a gauge. A window with more than `max_series` has none. After a loss,
+    /// the samples get a label that says so.
     ///
     /// # Errors
     /// `PartialResult` if profiles may be missing, and the errors of queries.
     pub(super) async fn evaluate(
-        &self,
+        &mut self,
         caller: &Caller,
         windows: &Windows,
         max_series: u64,
@@ -90,10 +92,15 @@ impl RuleQuery {
         } else {
             self.sums(caller, windows, max_series).await?
         };
-        match caller.report.completeness() {
-            missing if missing.lacks_data() => Err(Fault::of(FaultId::PartialResult, format!("cannot read {missing}"))),
-            _ => Ok(values),
+        let missing = caller.report.completeness();
+        if missing.without_losses().lacks_data() {
+            return Err(Fault::of(FaultId::PartialResult, format!("cannot read {missing}")));
         }
+        // Waiting would not bring back what is lost.
+        if missing.lacks_data() {
+            self.fixed.insert(INCOMPLETE_LABEL.to_owned(), format!("lacks {missing}"));
+        }
+        Ok(values)
     }
 
     async fn sums(&self, caller: &Caller, windows: &Windows, max_series: u64) -> Result<Vec<WindowValues>, Fault> {

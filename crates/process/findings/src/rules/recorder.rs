@@ -168,8 +168,8 @@ impl Recorder {
         until_ms: &mut i64,
     ) -> Result<(), (Failure, Fault)> {
         let Some(windows) = schedule.after(*until_ms) else { return Ok(()) };
-        let query = RuleQuery::new(rule).map_err(|fault| (Failure::InvalidRule, fault))?;
-        let caller = Caller::in_background(self.queriers.clone(), tenant);
+        let mut query = RuleQuery::new(rule).map_err(|fault| (Failure::InvalidRule, fault))?;
+        let caller = Caller::in_background(self.queriers.clone(), tenant).reporting_losses();
         let max_series = self.context.overrides.of(tenant).max_recording_rule_series;
         let values = query.evaluate(&caller, &windows, max_series).await.map_err(|fault| match fault.id {
             FaultId::PartialResult => (Failure::Partial, fault),
