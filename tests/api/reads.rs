@@ -54,8 +54,9 @@ fn responses_and_metrics_have_the_same_read_statistics() {
     };
     assert_eq!(sum("flamestore_query_bucket_requests_sum"), first["requests"] as f64);
     assert_eq!(sum("flamestore_query_bucket_bytes_sum"), first["bytes"] as f64);
-    assert_eq!(sum("flamestore_query_cache_hits_total{cache=\"results\"}"), 1.0);
-    assert_eq!(sum("flamestore_query_cache_lookups_total{cache=\"results\"}"), 2.0);
+    // Each query looks up its stacks, and the list of their profilers.
+    assert_eq!(sum("flamestore_query_cache_hits_total{cache=\"results\"}"), 2.0);
+    assert_eq!(sum("flamestore_query_cache_lookups_total{cache=\"results\"}"), 4.0);
 }
 
 #[test]

@@ -130,7 +130,7 @@ fn a_rule_that_uses_a_dropped_label_marks_its_samples() {
     let receiver = WriteReceiver::start();
     let flags = [write_to(receiver.addr()), "-ingester.max-global-series-per-tenant=100".to_owned()];
     let mut server = start(&flags);
-    let mut by_customer = rule("by-customer");
+    let mut by_customer = rule("customers");
     by_customer["groupBy"] = json!(["customer"]);
     for rule in [rule("all"), by_customer] {
         server.client().call(UPSERT, &rule);
@@ -141,7 +141,7 @@ fn a_rule_that_uses_a_dropped_label_marks_its_samples() {
     restart_without_delay(&mut server, &flags);
     wait_until_recorded(&server.client());
     let samples = receiver.samples(end);
-    for (id, is_marked) in [("all", false), ("by-customer", true)] {
+    for (id, is_marked) in [("all", false), ("customers", true)] {
         let own = Vec::from_iter(samples.iter().filter(|sample| sample.contains(&format!("profiles_rule_id={id} "))));
         let has_mark = |sample: &&String| sample.contains("flamestore_incomplete=lacks a label that was dropped");
         assert!(!own.is_empty() && own.iter().all(|sample| has_mark(sample) == is_marked), "{samples:?}");

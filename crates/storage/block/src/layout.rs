@@ -40,7 +40,7 @@ pub(crate) fn hour_count(range: TimeRange) -> usize {
 /// Revision of the writer. Increase it if a compacted block with the same rows gets different bytes, for example after an
 /// update of a library. Its id depends on the revision, so two versions of the program never write different bytes
 /// under the same id during an upgrade.
-pub const REVISION: u32 = 10;
+pub const REVISION: u32 = 11;
 
 /// Number of consecutive samples that share a row of span_filters.parquet.
 pub(crate) const SPAN_FILTER_SAMPLES: u64 = 32 << 10;

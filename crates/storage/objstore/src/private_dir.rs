@@ -19,7 +19,7 @@ pub fn create_private_dir(dir: &Path) -> io::Result<()> {
     let mode = fs::metadata(dir)?.permissions().mode();
     if mode & OTHERS != 0 && mode & STICKY == 0 && is_unused(dir) {
         // A group that may write was chosen on purpose, as with the `fsGroup` of Kubernetes.
-        let closed = if mode & GROUP_WRITE == 0 { OWNER } else { mode & !OTHERS };
+        let closed = if mode & GROUP_WRITE == 0 { mode & OWNER } else { mode & !OTHERS };
         // This fails if another user owns the volume, or if its file system has no modes. Its owner then decides.
         let _ = fs::set_permissions(dir, Permissions::from_mode(closed));
     }
@@ -62,6 +62,13 @@ mod tests {
         create_private_dir(&volume.path().join("local")).unwrap();
         create_private_dir(volume.path()).unwrap();
         assert_eq!(mode_of(volume.path()), 0o700);
+    }
+
+    #[test]
+    fn a_read_only_folder_does_not_become_writable() {
+        let volume = existing(0o555);
+        create_private_dir(volume.path()).unwrap();
+        assert_eq!(mode_of(volume.path()), 0o500);
     }
 
     #[test]

@@ -20,24 +20,24 @@ fn checksums() -> Vec<(String, u32)> {
 fn another_revision_is_due_when_the_bytes_change() {
     let checksums: Vec<(String, u32)> = checksums();
     let said: Vec<(&str, u32)> = checksums.iter().map(|(path, crc)| (path.as_str(), *crc)).collect();
-    let of_revision_10 = [
-        ("series.parquet", 1081983395),
-        ("profiles.parquet", 3422326817),
-        ("samples.parquet", 1188122196),
-        ("stacktraces.parquet", 532292154),
-        ("fn_tree.parquet", 406372313),
-        ("locations.parquet", 2795744739),
-        ("functions.parquet", 3679261839),
-        ("rollup_tree.parquet", 3097308860),
-        ("rollup_tree_samples.parquet", 926883956),
-        ("rollup_block.parquet", 2635216274),
-        ("rollup_block_samples.parquet", 3625776370),
-        ("rollup_1h.parquet", 3669724039),
-        ("rollup_1h_samples.parquet", 3669176912),
+    let of_revision_11 = [
+        ("series.parquet", 3125589023),
+        ("profiles.parquet", 1011662346),
+        ("samples.parquet", 4172641484),
+        ("stacktraces.parquet", 3351009517),
+        ("fn_tree.parquet", 872060339),
+        ("locations.parquet", 2297936187),
+        ("functions.parquet", 502826383),
+        ("rollup_tree.parquet", 1229551740),
+        ("rollup_tree_samples.parquet", 3099148169),
+        ("rollup_block.parquet", 1240807572),
+        ("rollup_block_samples.parquet", 744246596),
+        ("rollup_1h.parquet", 4201173203),
+        ("rollup_1h_samples.parquet", 4035594426),
     ];
     assert_eq!(
         (REVISION, said.as_slice()),
-        (10, of_revision_10.as_slice()),
+        (11, of_revision_11.as_slice()),
         "the same rows are encoded differently: increase REVISION in layout.rs and update the checksums here"
     );
 }
