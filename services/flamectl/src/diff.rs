@@ -22,7 +22,7 @@ use crate::push::{FileOptions, parse_requests};
 use crate::selector::Wanted;
 use crate::series::write_json;
 use crate::times::{self, RangeArgs};
-use crate::{profile_type, query, selector};
+use crate::{profile_type, quantity, query, selector};
 
 mod changes;
 mod condition;
@@ -257,7 +257,7 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
         _ => {}
     }
     if let (Form::Sums, Ok(report)) = (form, &report) {
-        query::note_marks(&compared.right, report.left.marks | report.right.marks);
+        query::note_marks(&compared.right, quantity::of_sums(report.left.marks | report.right.marks));
     }
     let paint = if args.file.is_some() { Paint::OFF } else { Paint::for_stdout(color) };
     match (form, &report) {

@@ -33,9 +33,13 @@ pub(crate) fn marks_of(summary: &QuantitySummary) -> Marks {
     summary.marks.iter().filter_map(|mark| Mark::with_id(&mark.id)).collect()
 }
 
-/// Leaves out the marks that concern only the time by which a sum is divided.
 pub(crate) fn marks_of_sums(summary: &QuantitySummary) -> Marks {
-    marks_of(summary).iter().filter(|mark| ![Mark::GUESSED_DURATION, Mark::LONG_PROFILE].contains(mark)).collect()
+    of_sums(marks_of(summary))
+}
+
+/// Leaves out the marks that concern only the time by which a sum is divided.
+pub(crate) fn of_sums(marks: Marks) -> Marks {
+    marks.iter().filter(|mark| ![Mark::GUESSED_DURATION, Mark::LONG_PROFILE].contains(mark)).collect()
 }
 
 impl Quantity {

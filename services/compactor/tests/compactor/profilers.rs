@@ -179,9 +179,15 @@ fn two_profilers_of_one_pod_count_once() {
 
         summarise(&world).await;
         check_all(&world, "with summaries").await;
-        for selector in [r#"{service_name=~"both|alone"}"#, r#"{service_name=~"otel|alone"}"#] {
-            let hours = run(&world, costs(selector, START_MS + HOUR_MS, END_MS), true).await;
-            assert_eq!(hours.reads.blocks, 0, "the parts of {selector} come from summaries");
+        // The end of a range is read from samples, also with one profiler.
+        let blocks = async |service: &str, uses_summaries| {
+            let hour = costs(&format!("{{service_name={service:?}}}"), START_MS + HOUR_MS, START_MS + 2 * HOUR_MS);
+            run(&world, hour, uses_summaries).await.reads.blocks
+        };
+        let of_one_profiler = blocks("alone", true).await;
+        for service in ["both", "otel"] {
+            assert_eq!(blocks(service, true).await, of_one_profiler, "{service} comes from summaries");
+            assert!(blocks(service, false).await > of_one_profiler, "{service}");
         }
 
         expire(&world).await;
