@@ -2,7 +2,7 @@ import type { Current } from '../api/regressions';
 import { Problem } from '../components/notices';
 import { OptionList } from '../components/picker';
 import { Popover } from '../components/popover';
-import { DEMO_SELECTOR, DEMO_SERVICES } from '../demo/fleet';
+import { DEMO_SELECTOR, DEMO_SERVICES, includesDemo } from '../demo/fleet';
 import type { Period } from '../query/time';
 import { type FleetAdvice, withoutFound } from '../state/advice';
 import { analyse, analysisOf, dropAnalysis } from '../state/analysis';
@@ -52,7 +52,7 @@ export function Attention({ current, advice, services, range, find }: Props) {
   const isBesideDemo = analysis?.query === DEMO_SELECTOR && services.some((name) => !DEMO_SERVICES.includes(name));
   const described = isBesideDemo ? undefined : analysis;
   // The first profile of the demo does not tell when other services are judged.
-  const isWaiting = current.data?.enabled && !current.data.services?.judged && DEMO_SERVICES.length === 0;
+  const isWaiting = current.data?.enabled && !current.data.services?.judged && !includesDemo(services);
   const stored = useLoad(isWaiting ? 'stored' : undefined, (signal) => querier.stored(signal), tenant.value);
   const oldest = isWaiting ? stored.data?.oldest : undefined;
   const isAnalysing = analysis !== undefined && !analysis.report && !analysis.error;
