@@ -181,9 +181,12 @@ fn tenants_services_and_ranges_are_selected_and_the_retention_is_announced() {
 
     import(&server, bucket.path(), &["--source-tenant", "c"]).failed(7, "no profiles match");
     import(&server, &bucket.path().join("a"), &[]).failed(7, "no objects of Pyroscope");
-    import(&Server::start(&[]), bucket.path(), &[]).failed(3, "use --source-tenant NAME=NEW");
-    let ignoring = Server::start(&["-auth.multitenancy-enabled=false"]);
-    import(&ignoring, bucket.path(), &[]).failed(2, "several tenants would become the tenant anonymous");
+    let single = Server::start(&[]);
+    import(&single, bucket.path(), &["--source-tenant", "a"]).failed(3, "use --source-tenant NAME=NEW");
+    import(&single, bucket.path(), &[]).failed(2, "several tenants would become the tenant anonymous");
+    fs::remove_dir_all(bucket.path().join("a")).unwrap();
+    import(&single, bucket.path(), &[]).failed(0, "so b becomes anonymous");
+    assert_eq!(total(&single.client(), "{}"), 220);
 }
 
 #[test]

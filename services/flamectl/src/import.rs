@@ -18,7 +18,7 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use flamestore_import::{Listing, ObjectParts, Source, SourceObject, UnreadReason};
-use flamestore_model::{Fault, Kind, TimeRange};
+use flamestore_model::{Fault, FaultId, Kind, TenantId, TimeRange};
 use indicatif::ProgressBar;
 
 use crate::blocks::storage::StorageArgs;
@@ -237,13 +237,25 @@ impl Importer<'_> {
         self.selection.new_name(tenant).or(self.connection.tenant.as_deref()).unwrap_or(tenant).to_owned()
     }
 
+    /// If the user has named no tenant, the only one of the source becomes the only one of the server.
+    fn target_of(&self, tenant: &str) -> Result<Target, Failure> {
+        let is_named = !self.args.tenants.is_empty() || self.connection.tenant.is_some();
+        match Target::connect(self.connection, self.args, self.target_name(tenant)) {
+            Err(failure) if !is_named && failure.message.contains(FaultId::SingleTenant.as_str()) => {
+                note!("flamectl: the server has one tenant, so {} becomes anonymous", crate::columns::plain(tenant));
+                Target::connect(self.connection, self.args, TenantId::anonymous().to_string())
+            }
+            connected => connected,
+        }
+    }
+
     /// Asks the server about each new tenant, and warns of its retention.
     fn connect(&mut self, plan: &Plan) -> Result<(), Failure> {
         for (tenant, sum) in &plan.tenants {
             if self.targets.contains_key(tenant) {
                 continue;
             }
-            let target = Target::connect(self.connection, self.args, self.target_name(tenant))?;
+            let target = self.target_of(tenant)?;
             let is_merged = self.targets.values().any(|other| other.tenant == target.tenant);
             if is_merged && self.selection.new_name(tenant) != Some(&target.tenant) {
                 return Err(Failure::usage(format!(
