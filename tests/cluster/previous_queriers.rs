@@ -16,7 +16,8 @@ const OBJECTS: &str = "memory:inuse_objects:count::";
 fn gauges_and_rates_are_right_beside_a_querier_of_the_previous_release() {
     let dir = tempfile::tempdir().unwrap();
     let flags = shared_directory(dir.path());
-    let mut members = vec![Member::start_as(previous_release(), "old", "all", &flags, &[])];
+    let roles = "distributor,ingester,querier,store-gateway";
+    let mut members = vec![Member::start_as(previous_release(), "old", roles, &flags, &[])];
     let from = now() - 600;
     for at in [from, from + 60] {
         for (name, count) in [("inuse_objects", 7), ("cpu", 6000)] {
