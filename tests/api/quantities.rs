@@ -349,7 +349,7 @@ fn the_lines_of_a_gauge_have_its_mean() {
 }
 
 #[test]
-fn a_range_within_a_profile_has_its_share_only_for_grafana() {
+fn a_range_has_its_share_of_a_profile_only_for_grafana() {
     let server = Server::start(&[]);
     let scene = Scene::of(&server);
     scene.cpu("", [0, 15], 15, "main;first", 1);
@@ -359,16 +359,33 @@ fn a_range_within_a_profile_has_its_share_only_for_grafana() {
         client.call(&format!("{QUERIER}/SelectMergeStacktraces"), &scene.request(CPU, range, &more))
     };
     let within = &ask(&grafana, [20, 23], json!({}))["flamegraph"];
-    assert!(within["names"][0].as_str().unwrap().starts_with("total (estimate: "), "{within}");
+    assert!(within["names"][0].as_str().unwrap().contains("The profiles are long for this range"), "{within}");
     assert_eq!(Flame::read(within).self_values["second"], 6_000_000_000);
     let table = ask(&grafana, [20, 23], json!({"format": "PROFILE_FORMAT_FUNCTIONS"}));
     assert_eq!(number(&table["functions"]["total"]), 6.0 * CORE);
 
-    let absent = json!({"format": "PROFILE_FORMAT_SANDWICH", "sandwichFunction": "first"});
-    assert_eq!(number(&ask(&grafana, [14, 17], absent)["sandwich"]["total"]), 0.0);
-    assert_eq!(ask(&grafana, [14, 17], json!({})), ask(&scene.reader, [14, 17], json!({})));
+    let across = Flame::read(&ask(&grafana, [14, 17], json!({}))["flamegraph"]).self_values;
+    assert_eq!([across["first"], across["second"]], [1_000_000_000, 4_000_000_000]);
+    let sums = json!({"aggregation": "TIME_SERIES_AGGREGATION_TYPE_SUM"});
+    assert_eq!(ask(&grafana, [14, 17], sums), ask(&scene.reader, [14, 17], json!({})));
+    assert_eq!(ask(&grafana, [0, 31], json!({})), ask(&scene.reader, [0, 31], json!({})));
     assert_eq!(ask(&grafana, [40, 43], json!({})), ask(&scene.reader, [40, 43], json!({})));
     assert_eq!(number(&ask(&scene.reader, [20, 23], json!({}))["flamegraph"]["total"]), 0.0);
+}
+
+#[test]
+fn grafana_is_told_if_snapshots_of_one_series_have_unequal_weights() {
+    let server = Server::start(&[]);
+    let scene = Scene::of(&server);
+    scene.memory("", [0, 600], 15, "main;old");
+    scene.memory("", [600, 1200], 60, "main;new");
+    let grafana = server.client().with_header("X-Grafana-User", "admin");
+    let root = |range| {
+        let request = scene.request(MEMORY, range, &json!({}));
+        grafana.call(&format!("{QUERIER}/SelectMergeStacktraces"), &request)["flamegraph"]["names"][0].to_string()
+    };
+    assert_eq!(root([0, 600]), r#""total""#);
+    assert!(root([0, 1200]).contains("in wrong functions"));
 }
 
 #[test]

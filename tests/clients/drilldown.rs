@@ -13,7 +13,7 @@ const NODE_LENGTH: usize = 7;
 pub(super) fn check(question: &Question<'_>) {
     let client = question.server.client().with_header("User-Agent", "Grafana/12.2.0");
     let client = client.with_header("X-Grafana-Org-Id", "1");
-    let expected = question.means_or_sums();
+    let expected = question.means_or_amounts();
 
     let request = question.request(json!({"format": "PROFILE_FORMAT_FUNCTIONS"}));
     let table = client.call("querier.v1.QuerierService/SelectMergeStacktraces", &request);

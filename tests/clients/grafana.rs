@@ -80,7 +80,9 @@ impl DataSource {
         let graph = merged.flamegraph.expect("a flame graph");
         let levels = Vec::from_iter(graph.levels.iter().map(|level| json!({"values": level.values})));
         let found = of_graph(&json!({"names": graph.names, "levels": levels}), 1.0);
-        question.compare(&format!("the graph of {}", self.name), &found, &question.means_or_sums(), EXACT);
+        // Without the headers, the request looks like that of any Go program.
+        let expected = if self.forwards_headers { question.means_or_amounts() } else { question.means_or_sums() };
+        question.compare(&format!("the graph of {}", self.name), &found, &expected, EXACT);
     }
 
     fn check_series(&self, question: &Question<'_>, step: i64) {

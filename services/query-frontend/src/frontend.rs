@@ -62,6 +62,7 @@ impl Frontend {
         // Our header asks for means, also where other clients get sums.
         values.averages_gauges |= capabilities.grafana.is_some_and(|grafana| grafana.is_declared);
         values.averages_gauges &= !capabilities.expects_sums;
+        values.weights_rates = capabilities.grafana.is_some();
         Ok(caller.with_values(values))
     }
 

@@ -41,9 +41,9 @@ fn done<T>(result: Result<T, Fault>) -> Answer<T> {
     result.map(Response::new).map_err(to_status)
 }
 
-/// Gauges are sums only if a request says so.
+/// A request that asks for sums gets them, also of gauges and from Grafana.
 pub(crate) fn aggregating(caller: Caller, aggregation: Option<i32>) -> Caller {
-    if aggregation == Some(types::TimeSeriesAggregationType::Sum.into()) { caller.summing_gauges() } else { caller }
+    if aggregation == Some(types::TimeSeriesAggregationType::Sum.into()) { caller.summing() } else { caller }
 }
 
 /// Returns the selection of a request for labels. Returns `None` if its range is older than the maximum lookback.

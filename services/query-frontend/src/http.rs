@@ -122,7 +122,7 @@ impl Parameters {
     fn aggregated(&self, caller: Caller) -> Result<(Caller, Aggregation), Fault> {
         match self.word("aggregation").as_deref() {
             None => Ok((caller, Aggregation::Sum)),
-            Some("sum") => Ok((caller.summing_gauges(), Aggregation::Sum)),
+            Some("sum") => Ok((caller.summing(), Aggregation::Sum)),
             Some("avg" | "average") => Ok((caller, Aggregation::Average)),
             Some(other) => Err(Fault::invalid(format!("unknown aggregation {other:?}: use sum or avg"))),
         }

@@ -30,7 +30,7 @@ impl Toolbox {
         let wanted = scope.wanted.clone();
         let range = range.map(without_end);
         // Only the shares count, which rounded means would distort.
-        let caller = self.caller.clone().summing_gauges();
+        let caller = self.caller.clone().summing();
         let report =
             caller.run(LinesRequest { wanted, range, function: function.clone(), only_largest: false }).await?;
 

@@ -71,11 +71,10 @@ impl Caller {
         self
     }
 
-    /// Returns a caller that gets the sums of the snapshots of gauges, as from Pyroscope.
+    /// Returns a caller that gets plain sums, as from Pyroscope.
     #[must_use]
-    pub fn summing_gauges(self) -> Self {
-        let values = ValueRules { averages_gauges: false, ..self.limits.values };
-        self.with_values(values)
+    pub fn summing(self) -> Self {
+        self.with_values(ValueRules::default())
     }
 
     #[must_use]

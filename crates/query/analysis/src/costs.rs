@@ -38,7 +38,7 @@ use table::Table;
 /// Maximum number of parts of services by a label whose stacks are read for a range.
 const MAX_MERGES: usize = 5_000;
 /// A report is marked if a larger share of its total may be in wrong rows.
-const MAX_MISPLACED_SHARE: f64 = 0.02;
+pub(crate) const MAX_MISPLACED_SHARE: f64 = 0.02;
 /// It is also marked if the known time of one range is less than this share of the other one.
 const MIN_SHORTER_SHARE: f64 = 0.9;
 const WEEK_NANOS: i64 = 7 * DAY_NANOS;

@@ -63,7 +63,7 @@ impl Session {
 
 struct Side {
     tree: Tree,
-    /// Turns the values into means.
+    /// Turns the values into means or amounts.
     factor: Option<f64>,
 }
 

@@ -109,7 +109,7 @@ pub struct MergeRequest {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct WeightedRequest(pub MergeRequest);
 
-/// Also asks for the caveats of the mean of a gauge.
+/// Also asks for the caveats of a mean or an amount.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct MarkedRequest(pub MergeRequest);
 

@@ -1,25 +1,32 @@
 //! Decides what the values of Pyroscope's calls mean, and merges stacks accordingly.
 //!
-//! The sum of the snapshots of a gauge grows with the range, so clients get their mean. Every merge for a client passes
-//! [`Session::client_merge`], and `series/means.rs` does the same for time series.
+//! The sum of the snapshots of a gauge grows with the range, so clients get their mean. The sum of a rate lacks the estimates
+//! and counts the profiles at the ends of the range whole or not at all, so Grafana gets the amount. Every merge for a client
+//! passes [`Session::client_merge`], and `series/means.rs` does the same for time series.
 
 use flamestore_contract::{Answer, Query, QueryResult};
-use flamestore_flamegraph::quantity::QuantityOptions;
+use flamestore_flamegraph::quantity::{QuantityOptions, Summary};
 use flamestore_flamegraph::{ProfileMerge, Tree};
-use flamestore_model::marks::Marks;
+use flamestore_model::marks::{Mark, Marks};
 use flamestore_model::{Fault, ProfileType, Select, SeriesPoints, TimeRange, TreeQuery};
 use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
 
+use crate::costs::MAX_MISPLACED_SHARE;
 use crate::origins::TreeDetails;
-use crate::quantities::{WeightedMerge, finished, quantity_query};
+use crate::quantities::{TreeQuantity, WeightedMerge, finished, quantity_query};
 use crate::select::CheckedSelect;
 use crate::session::Session;
+
+/// An amount is a sum of floating-point numbers. Within this share of the total of its stacks, they are equal.
+const ROUNDING_ERROR: f64 = 1e-9;
 
 /// The rules for the answers to one client. The default gives the sums of Pyroscope.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ValueRules {
     pub averages_gauges: bool,
+    /// The merged stacks of a rate have the amount of the web UI.
+    pub weights_rates: bool,
     pub rate_points: RatePoints,
     /// The client divides each point of a series by the step, so a mean is multiplied by it.
     pub divides_by_step: bool,
@@ -46,9 +53,9 @@ impl ValueRules {
 /// Merged stacks, before their values are rounded to those of the answer.
 pub(crate) struct Merged {
     pub(crate) stacks: Answer<QueryResult>,
-    /// Turns the values into means. `None` for sums.
+    /// Turns the values into means or amounts. `None` if they need no change.
     pub(crate) factor: Option<f64>,
-    /// The caveats of a mean.
+    /// The caveats of a mean or an amount.
     pub(crate) marks: Marks,
 }
 
@@ -83,8 +90,30 @@ impl Session {
         if self.limits.values.averages(&wanted.profile_type) {
             return Box::pin(self.mean_merge(wanted, range, details, kind)).await;
         }
+        if self.limits.values.weights_rates && !wanted.profile_type.is_gauge() && !wanted.has_ids() {
+            return Box::pin(self.amount_merge(wanted, range, details, kind)).await;
+        }
         let stacks = self.merge(details.of(wanted.within(range)), kind).await?;
         Ok(Merged { stacks, factor: None, marks: Marks::default() })
+    }
+
+    async fn amount_merge(
+        &self,
+        wanted: &CheckedSelect,
+        range: Option<TimeRange>,
+        details: TreeDetails,
+        kind: fn(TreeQuery) -> Query,
+    ) -> Result<Merged, Fault> {
+        let WeightedMerge { stacks, quantity } = self.weighted(wanted, range, details, None, kind).await?;
+        let Summary { amount, profiles, .. } = quantity.summary;
+        let mut marks = marks_of(&quantity);
+        if profiles == 0 {
+            // The range lies within profiles, as that of a trace does.
+            marks.insert(Mark::ROUGH_DIVISION);
+        }
+        let total = total_of(&stacks.value) as f64;
+        let factor = (total > 0.0 && (amount / total - 1.0).abs() > ROUNDING_ERROR).then(|| amount / total);
+        Ok(Merged { stacks, factor, marks })
     }
 
     /// Takes the mean over time. Ids select single snapshots, and a range can have the time of a snapshot but nothing of the
@@ -99,7 +128,7 @@ impl Session {
         if !wanted.has_ids() {
             let WeightedMerge { stacks, quantity } = self.weighted(wanted, range, details, None, kind).await?;
             if quantity.summary.covered_seconds > 0.0 {
-                return Ok(Merged { stacks, factor: Some(quantity.scale), marks: quantity.summary.marks });
+                return Ok(Merged { stacks, factor: Some(quantity.scale), marks: marks_of(&quantity) });
             }
         }
         let query = wanted.within(range);
@@ -127,6 +156,12 @@ impl Session {
         let snapshots = |series: &SeriesPoints| series.points.iter().filter(|point| point.total != 0).count();
         Ok(series.iter().map(snapshots).fold(1, usize::max))
     }
+}
+
+fn marks_of(quantity: &TreeQuantity) -> Marks {
+    let mut marks = quantity.summary.marks;
+    marks.set(Mark::ROUGH_DIVISION, quantity.weight_error > MAX_MISPLACED_SHARE);
+    marks
 }
 
 /// Returns the total of merged stacks.

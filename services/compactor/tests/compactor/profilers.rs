@@ -256,6 +256,29 @@ fn a_profiler_that_sees_a_part_of_a_pod_is_marked() {
 }
 
 #[test]
+fn pods_of_one_name_in_two_namespaces_are_two_pods() {
+    runtime().block_on(async {
+        let world = start().await;
+        let runs = [
+            ("shop", SDK, ("namespace", "production")),
+            ("shop", OTEL, ("k8s.namespace.name", "production")),
+            ("shop", OTEL, ("k8s.namespace.name", "staging")),
+            ("unclear", SDK, ("team", "a")),
+            ("unclear", ALLOY, ("namespace", "production")),
+            ("unclear", ALLOY, ("namespace", "staging")),
+        ];
+        for (service, Profiler(name, pod_label, function), namespace) in runs {
+            let labels = [("service_name", service), name, (pod_label, "shop-0"), namespace];
+            push(&world, minutes(&world, &labels, function, 0..HOURS)).await;
+        }
+        let marks = check_loads(&world, r#"{service_name="shop"}"#, [1.0, 1.0], "with namespaces").await;
+        assert_eq!(marks, ["null", "null"]);
+        let marks = check_loads(&world, r#"{service_name="unclear"}"#, [1.0, 0.0], "without that of the SDK").await;
+        assert!(marks[1].contains("two-profilers"), "{marks:?}");
+    });
+}
+
+#[test]
 fn a_dropped_label_stays_marked() {
     async fn check(world: &World, when: &str) {
         for (selector, group_by, is_marked) in [

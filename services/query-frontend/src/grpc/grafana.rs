@@ -1,9 +1,8 @@
 //! Adapts answers to Grafana, which has no other place for a rate or a caveat than the values and names that it draws.
 
-use flamestore_analysis::stacktraces::{MarkedRequest, MergeAnswer, MergeForm, MergeRequest, WeightedRequest};
+use flamestore_analysis::stacktraces::{MarkedRequest, MergeAnswer, MergeRequest};
 use flamestore_analysis::{Caller, RatePoints, ValueRules};
-use flamestore_model::senders::LONGEST_PROFILE_NANOS;
-use flamestore_model::time::MILLISECOND_NANOS;
+use flamestore_model::marks::{Mark, Marks};
 use flamestore_model::{Fault, ProfileType};
 use flamestore_proto::querier::v1::SelectSeriesRequest;
 use flamestore_rpc::Capabilities;
@@ -26,7 +25,8 @@ const DIVIDED: [&str; 10] = [
     "process_cpu:samples:count::milliseconds",
 ];
 
-const OVERLAPPING: &str = "estimate: this range's share of the longer profiles that overlap it";
+/// These depend on the query. Those of a sender would stand in each of its graphs.
+const CAVEATS_OF_RATES: [Mark; 2] = [Mark::ROUGH_DIVISION, Mark::TWO_PROFILERS];
 
 fn capabilities(client: &http::Extensions) -> Capabilities {
     client.get().copied().unwrap_or_default()
@@ -66,62 +66,24 @@ fn is_divided_by_step(profile_type: &ProfileType) -> bool {
     }
 }
 
-/// Merges stacks. For Grafana, the graph of a gauge has its caveats, and a range within the profiles of a rate has its share
-/// of them.
+/// Merges stacks. For Grafana, the root of a flame graph has caveats.
 pub(super) async fn stacks(
     caller: &Caller,
     client: &http::Extensions,
     merge: MergeRequest,
 ) -> Result<MergeAnswer, Fault> {
-    let is_view = matches!(merge.form, MergeForm::Flamegraph | MergeForm::Functions | MergeForm::Sandwich(_));
-    if !has_sent(client) || !is_view || merge.max_functions.is_some() || merge.origins {
+    if !has_sent(client) {
         return caller.run(merge).await;
     }
-    if merge.wanted.profile_type.is_gauge() {
-        let (answer, marks) = caller.run(MarkedRequest(merge)).await?;
-        return Ok(with_remark(answer, &Vec::from_iter(marks.notes()).join(" ")));
-    }
-    let answer = caller.run(merge.clone()).await?;
-    if is_within_profiles(caller, &merge, &answer).await? {
-        share_of_overlapping(caller, merge).await
-    } else {
-        Ok(answer)
-    }
-}
-
-/// Returns whether a range is short enough to lie within profiles, and has the time of none.
-async fn is_within_profiles(caller: &Caller, merge: &MergeRequest, answer: &MergeAnswer) -> Result<bool, Fault> {
-    let is_short = merge.end_ms.saturating_sub(merge.start_ms) <= LONGEST_PROFILE_NANOS / MILLISECOND_NANOS;
-    if total(answer) != 0 || !is_short || merge.wanted.has_ids() {
-        return Ok(false);
-    }
-    // A sandwich is also empty if the profiles lack its function.
-    let is_sandwich = matches!(merge.form, MergeForm::Sandwich(_));
-    Ok(!is_sandwich || total(&caller.run(MergeRequest { form: MergeForm::Flamegraph, ..merge.clone() }).await?) == 0)
-}
-
-async fn share_of_overlapping(caller: &Caller, merge: MergeRequest) -> Result<MergeAnswer, Fault> {
-    let (mut answer, quantity) = caller.run(WeightedRequest(merge)).await?;
-    answer.scale(quantity.scale * quantity.summary.covered_seconds);
-    Ok(with_remark(answer, OVERLAPPING))
-}
-
-fn total(answer: &MergeAnswer) -> i64 {
-    match answer {
-        MergeAnswer::Flamegraph(graph) => graph.total,
-        MergeAnswer::Functions(table) => table.total,
-        MergeAnswer::Sandwich(sandwich) => sandwich.total,
-        _ => 0,
-    }
-}
-
-/// Only a graph with values has room for a remark.
-fn with_remark(mut answer: MergeAnswer, text: &str) -> MergeAnswer {
+    let is_gauge = merge.wanted.profile_type.is_gauge();
+    let (mut answer, marks) = caller.run(MarkedRequest(merge)).await?;
+    let shown = Marks::from_iter(marks.iter().filter(|mark| is_gauge || CAVEATS_OF_RATES.contains(mark)));
+    // Only a graph with values has room for a remark.
     if let MergeAnswer::Flamegraph(graph) = &mut answer
         && graph.total > 0
-        && !text.is_empty()
+        && !shown.is_empty()
     {
-        remark::add(&mut graph.names, &mut graph.levels, text);
+        remark::add(&mut graph.names, &mut graph.levels, &Vec::from_iter(shown.notes()).join(" "));
     }
-    answer
+    Ok(answer)
 }

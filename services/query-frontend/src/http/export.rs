@@ -35,7 +35,7 @@ pub(super) async fn export(State(frontend): State<Arc<Frontend>>, request: Reque
         let body = read_body(&parts, body, MAX_BODY_BYTES).await?;
         let (selection, format) = blocking(move || parse(&body)).await??;
         if selection.aggregation == Some(TimeSeriesAggregationType::Sum.into()) {
-            caller = caller.summing_gauges();
+            caller = caller.summing();
         }
         let merge = merge_request(&selection).map_err(|fault| fault.at("selection"))?;
         let request = ExportRequest { merge, is_weighted: selection.weighted };

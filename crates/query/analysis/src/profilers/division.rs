@@ -227,6 +227,7 @@ fn parts_of(
             let shares = rival.activity.shares_beside(&Vec::from_iter(better.iter().map(|other| &other.activity)))?;
             for other in better.iter().filter(|other| runs_beside(&rival.activity.time, &other.activity.time)) {
                 is_guess |= !rival.activity.has_same_names_as(&other.activity);
+                is_guess |= rival.activity.has_namesakes_of(&other.activity);
                 is_guess |= shares.is_some() && other.load() < MIN_WORK_SHARE * rival.load();
             }
             is_guess |= shares.as_ref().is_some_and(|shares| shares.lacks_gaps);

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use flamestore_flamegraph::quantity::CoveredTime;
-use flamestore_model::kubernetes::POD_LABELS;
+use flamestore_model::kubernetes::{NAMESPACE_LABELS, POD_LABELS};
 use flamestore_model::{Fault, Labels, Matcher, TimeRange};
 
 /// Other labels of processes, such as `instance`, can have different values for the profilers of one process.
@@ -15,9 +15,9 @@ const MAX_GAPS: usize = 64;
 /// A regular expression has a limited size.
 const MAX_LISTED_PLACES: usize = 200;
 
-/// The labels that can name the place of a process, the best first.
+/// The labels that tell the place of a process.
 pub(crate) fn place_labels() -> impl Iterator<Item = &'static str> {
-    POD_LABELS.into_iter().chain(HOST_LABELS)
+    POD_LABELS.into_iter().chain(HOST_LABELS).chain(NAMESPACE_LABELS)
 }
 
 /// The time and the places in which one profiler of a service ran.
@@ -30,8 +30,15 @@ pub(crate) struct Activity {
 /// Pods or hosts.
 pub(crate) struct Places {
     label: &'static str,
-    /// A place without a time has that of its profiler.
-    times: BTreeMap<String, Option<CoveredTime>>,
+    namespace_label: Option<&'static str>,
+    /// By name, and then by namespace. A place without a time has that of its profiler.
+    times: BTreeMap<String, BTreeMap<Option<String>, Option<CoveredTime>>>,
+}
+
+#[derive(Clone, Copy)]
+struct Place<'a> {
+    name: &'a str,
+    namespace: Option<&'a str>,
 }
 
 /// The profiles of a profiler that count beside better ones.
@@ -42,21 +49,49 @@ pub(crate) struct Shares {
 }
 
 pub(crate) struct Share {
-    /// `None` for all.
-    pub(crate) places: Option<Matcher>,
+    /// Empty for all.
+    pub(crate) places: Vec<Matcher>,
     pub(crate) range: TimeRange,
 }
 
 impl Places {
     /// Takes the best label that all series of a profiler have.
     pub(crate) fn of(series: &[(&Labels, Option<&CoveredTime>)]) -> Option<Places> {
-        let label = place_labels().find(|name| series.iter().all(|(labels, _)| labels.get(name).is_some()))?;
-        let mut times = BTreeMap::<String, Option<CoveredTime>>::new();
+        let is_in_all = |name: &&str| series.iter().all(|(labels, _)| labels.get(name).is_some());
+        let label = POD_LABELS.into_iter().chain(HOST_LABELS).find(is_in_all)?;
+        let namespace_label = NAMESPACE_LABELS.into_iter().find(is_in_all);
+        let mut places = Places { label, namespace_label, times: BTreeMap::new() };
         for (labels, time) in series {
-            let known = times.entry(labels.get(label)?.to_owned()).or_default();
+            let namespace = namespace_label.and_then(|name| labels.get(name)).map(str::to_owned);
+            let known = places.times.entry(labels.get(label)?.to_owned()).or_default().entry(namespace).or_default();
             *known = time.map(|time| CoveredTime::union(known.iter().chain([time])));
         }
-        (!times.is_empty()).then_some(Places { label, times })
+        (!places.times.is_empty()).then_some(places)
+    }
+
+    fn iter(&self) -> impl Iterator<Item = (Place<'_>, Option<&CoveredTime>)> {
+        self.times.iter().flat_map(|(name, namespaces)| {
+            namespaces.iter().map(|(namespace, time)| (Place { name, namespace: namespace.as_deref() }, time.as_ref()))
+        })
+    }
+
+    /// Returns the matchers of selectors that together match some of the places.
+    fn selectors(&self, some: &[Place<'_>]) -> Result<Vec<Vec<Matcher>>, Fault> {
+        let mut by_namespace = BTreeMap::<Option<&str>, Vec<&str>>::new();
+        for Place { name, namespace } in some {
+            // Each selector is a read of its own, so only a name in several namespaces is listed with its namespace.
+            let namespace = namespace.filter(|_| self.times[*name].len() > 1);
+            by_namespace.entry(namespace).or_default().push(name);
+        }
+        let mut selectors = Vec::new();
+        for (namespace, names) in by_namespace {
+            let of_namespace = self.namespace_label.zip(namespace).map(|(label, value)| Matcher::equal(label, value));
+            for names in names.chunks(MAX_LISTED_PLACES) {
+                let of_names = Matcher::any_of(self.label, names.iter().copied())?;
+                selectors.push(of_namespace.iter().cloned().chain([of_names]).collect());
+            }
+        }
+        Ok(selectors)
     }
 }
 
@@ -74,6 +109,13 @@ impl Activity {
         (self.has_pods() && other.has_pods()) || own.times.keys().any(|place| theirs.times.contains_key(place))
     }
 
+    /// Whether it has a name of the other's places in several namespaces, and the other does not tell which one it has seen.
+    pub(crate) fn has_namesakes_of(&self, other: &Activity) -> bool {
+        let (Some(own), Some(theirs)) = (&self.places, &other.places) else { return false };
+        let is_ambiguous = |name| own.times.get(name).is_some_and(|namespaces| namespaces.len() > 1);
+        theirs.namespace_label.is_none() && theirs.times.keys().any(is_ambiguous)
+    }
+
     pub(crate) fn has_pods(&self) -> bool {
         self.places.as_ref().is_some_and(|places| POD_LABELS.contains(&places.label))
     }
@@ -81,7 +123,7 @@ impl Activity {
     /// The time in all its places together.
     pub(crate) fn place_seconds(&self) -> f64 {
         let Some(places) = &self.places else { return self.time.seconds() };
-        places.times.values().map(|time| time.as_ref().unwrap_or(&self.time).seconds()).sum()
+        places.iter().map(|(_, time)| time.unwrap_or(&self.time).seconds()).sum()
     }
 
     /// Returns `None` if all its profiles count.
@@ -93,18 +135,18 @@ impl Activity {
         let of_service = Vec::from_iter(filled(&self.time, taken.gaps()));
         let Some(places) = self.places.as_ref().filter(|_| better.iter().all(|it| self.is_comparable_with(it))) else {
             let lacks_gaps = of_service.len() > MAX_GAPS;
-            let list = largest_first(of_service).map(|range| Share { places: None, range }).collect();
+            let list = largest_first(of_service).map(|range| Share { places: Vec::new(), range }).collect();
             return Ok(Some(Shares { list, lacks_gaps }));
         };
 
         let common = Vec::from_iter(of_service.into_iter().map(|(_, gap)| gap));
         let mut alone = Vec::new();
-        let mut in_gaps = BTreeMap::<(i64, i64), (f64, Vec<&str>)>::new();
-        for place in places.times.keys() {
-            let own = self.time_in(place).unwrap_or(&self.time);
-            let taken = CoveredTime::union(better.iter().filter_map(|other| other.time_in(place)));
+        let mut in_gaps = BTreeMap::<(i64, i64), (f64, Vec<Place<'_>>)>::new();
+        for (place, time) in places.iter() {
+            let own = time.unwrap_or(&self.time);
+            let taken = CoveredTime::union(better.iter().flat_map(|other| other.times_in(place)));
             if !runs_beside(own, &taken) {
-                alone.push(place.as_str());
+                alone.push(place);
                 continue;
             }
             for (seconds, gap) in filled(own, taken.gaps().flat_map(|gap| split_at(gap, &common))) {
@@ -113,7 +155,8 @@ impl Activity {
                 names.push(place);
             }
         }
-        if alone.len() == places.times.len() {
+        let count = places.iter().count();
+        if alone.len() == count {
             return Ok(None);
         }
         let lacks_gaps = in_gaps.len() > MAX_GAPS;
@@ -124,19 +167,22 @@ impl Activity {
         let mut list = Vec::new();
         for (range, names) in [(TimeRange::ALL, alone)].into_iter().chain(largest_first(gaps)) {
             // Summaries can answer without a condition on pods.
-            if names.len() == places.times.len() {
-                list.push(Share { places: None, range });
+            if names.len() == count {
+                list.push(Share { places: Vec::new(), range });
                 continue;
             }
-            for some in names.chunks(MAX_LISTED_PLACES) {
-                list.push(Share { places: Some(Matcher::any_of(places.label, some.iter().copied())?), range });
-            }
+            list.extend(places.selectors(&names)?.into_iter().map(|places| Share { places, range }));
         }
         Ok(Some(Shares { list, lacks_gaps }))
     }
 
-    fn time_in(&self, place: &str) -> Option<&CoveredTime> {
-        Some(self.places.as_ref()?.times.get(place)?.as_ref().unwrap_or(&self.time))
+    /// A place without a namespace can be in any.
+    fn times_in(&self, place: Place<'_>) -> impl Iterator<Item = &CoveredTime> {
+        let namesakes = self.places.iter().filter_map(move |places| places.times.get(place.name)).flatten();
+        let can_be = move |namespace: Option<&str>| namespace.zip(place.namespace).is_none_or(|(a, b)| a == b);
+        namesakes
+            .filter(move |(namespace, _)| can_be(namespace.as_deref()))
+            .map(|(_, time)| time.as_ref().unwrap_or(&self.time))
     }
 }
 
