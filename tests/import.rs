@@ -182,10 +182,9 @@ fn tenants_services_and_ranges_are_selected_and_the_retention_is_announced() {
     import(&server, bucket.path(), &["--source-tenant", "c"]).failed(7, "no profiles match");
     import(&server, &bucket.path().join("a"), &[]).failed(7, "no objects of Pyroscope");
     let single = Server::start(&[]);
-    import(&single, bucket.path(), &["--source-tenant", "a"]).failed(3, "use --source-tenant NAME=NEW");
+    import(&single, bucket.path(), &["--source-tenant", "a=new"]).failed(3, "use --source-tenant NAME=NEW");
     import(&single, bucket.path(), &[]).failed(2, "several tenants would become the tenant anonymous");
-    fs::remove_dir_all(bucket.path().join("a")).unwrap();
-    import(&single, bucket.path(), &[]).failed(0, "so b becomes anonymous");
+    import(&single, bucket.path(), &["--source-tenant", "b"]).failed(0, "so b becomes anonymous");
     assert_eq!(total(&single.client(), "{}"), 220);
 }
 

@@ -237,9 +237,9 @@ impl Importer<'_> {
         self.selection.new_name(tenant).or(self.connection.tenant.as_deref()).unwrap_or(tenant).to_owned()
     }
 
-    /// If the user has named no tenant, the only one of the source becomes the only one of the server.
+    /// If the user has named no tenant of the server, the only imported one becomes its only one.
     fn target_of(&self, tenant: &str) -> Result<Target, Failure> {
-        let is_named = !self.args.tenants.is_empty() || self.connection.tenant.is_some();
+        let is_named = self.selection.new_name(tenant).is_some() || self.connection.tenant.is_some();
         match Target::connect(self.connection, self.args, self.target_name(tenant)) {
             Err(failure) if !is_named && failure.message.contains(FaultId::SingleTenant.as_str()) => {
                 note!("flamectl: the server has one tenant, so {} becomes anonymous", crate::columns::plain(tenant));
