@@ -122,6 +122,8 @@ fn no_form_of_a_partial_answer_looks_complete() {
         get("/pyroscope/render?query=api&format=dot"),
         get("/api/v1/costs?by=function"),
         get("/api/v1/lines?query=api&function=main"),
+        get("/pyroscope/label-values?label=pod"),
+        call("LabelValues", json!({ "name": "pod" })),
     ];
     let reads_headers = single.client().with_header("Accept", "*/*; reads-partial-headers=true");
     for request in &refused {
@@ -133,12 +135,10 @@ fn no_form_of_a_partial_answer_looks_complete() {
     let marked = [
         call("SelectHeatmap", json!({ "step": 60, "queryType": "HEATMAP_QUERY_TYPE_INDIVIDUAL" })),
         call("Diff", json!({ "left": selection, "right": selection })),
-        call("LabelValues", json!({ "name": "pod" })),
         call("LabelNames", json!({ "matchers": [r#"{pod!="c"}"#] })),
         call("Series", json!({})),
         get("/api/v1/query?query=api"),
         get("/api/v1/query?query=api&format=html"),
-        get("/pyroscope/label-values?label=pod"),
         get("/pyroscope/labels?query=%7Bpod!=%22c%22%7D"),
     ];
     for request in &marked {
@@ -146,6 +146,10 @@ fn no_form_of_a_partial_answer_looks_complete() {
         assert!(status == 200 && text.contains("incomplete"), "{request:?}: {status} {text}");
         assert!(!ask(&reads_headers, request).1.contains("incomplete"), "{request:?}");
     }
+
+    let grafana = single.client().with_header("X-Grafana-Org-Id", "1");
+    let (status, text) = ask(&grafana, &call("LabelValues", json!({ "name": "pod" })));
+    assert!(status == 200 && text.contains("incomplete"), "{status} {text}");
 }
 
 #[test]

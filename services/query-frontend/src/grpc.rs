@@ -96,7 +96,8 @@ impl QuerierService for QuerierRpc {
             let limit = if r.limit == 0 { usize::MAX } else { r.limit as usize };
             let truncated = names.len() > limit;
             names.truncate(limit);
-            Ok(types::LabelValuesResponse { names: partial::label_values(&caller, names)?, truncated })
+            let names = partial::label_values(&caller, &r.name, names, grafana::may_have_sent(request.extensions()))?;
+            Ok(types::LabelValuesResponse { names, truncated })
         };
         done(answer.await)
     }

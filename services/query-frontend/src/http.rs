@@ -269,12 +269,7 @@ async fn label_values(FromCaller(caller): FromCaller, RawQuery(query): RawQuery)
             Some(select) => caller.label_values(select, label).await?,
             None => Vec::new(),
         };
-        // Clients parse each type, so that list has no room for a mark.
-        if label == names::PROFILE_TYPE {
-            partial::allow_unmarked(&caller, values.is_empty())?;
-            return json(&values);
-        }
-        json(&partial::label_values(&caller, values)?)
+        json(&partial::label_values(&caller, label, values, false)?)
     };
     answer.await.unwrap_or_else(refused)
 }

@@ -4,6 +4,7 @@
 
 use flamestore_analysis::Caller;
 use flamestore_flamegraph::{Diff, Flamegraph};
+use flamestore_model::labels::names::PROFILE_TYPE;
 use flamestore_model::{Fault, FaultId, INCOMPLETE_LABEL, Missing};
 use flamestore_proto::types::v1::{LabelPair, Series};
 
@@ -84,10 +85,19 @@ pub(crate) fn mark_groups(caller: &Caller, series: &mut [Series]) -> Result<(), 
     Ok(())
 }
 
-/// Adds the mark as the last value.
-pub(crate) fn label_values(caller: &Caller, mut values: Vec<String>) -> Result<Vec<String>, Fault> {
-    let mark = mark(caller, values.is_empty())?;
-    values.extend(mark);
+/// Adds the mark as the last value if the client shows the list to a person. A script would take it for a value.
+pub(crate) fn label_values(
+    caller: &Caller,
+    label: &str,
+    mut values: Vec<String>,
+    is_shown: bool,
+) -> Result<Vec<String>, Fault> {
+    // Clients parse each type, so that list has no room for a mark.
+    if label == PROFILE_TYPE {
+        allow_unmarked(caller, values.is_empty())?;
+    } else if is_shown {
+        values.extend(mark(caller, values.is_empty())?);
+    }
     Ok(values)
 }
 

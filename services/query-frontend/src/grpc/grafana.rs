@@ -36,6 +36,11 @@ pub(super) fn has_sent(client: &http::Extensions) -> bool {
     capabilities(client).grafana.is_some()
 }
 
+/// Also true for a data source that forwards no headers.
+pub(super) fn may_have_sent(client: &http::Extensions) -> bool {
+    has_sent(client) || capabilities(client).is_connect_go
+}
+
 /// Returns a caller whose series Grafana draws at the height that they have in the web UI.
 pub(super) fn for_series(
     caller: Caller,
