@@ -114,7 +114,8 @@ impl Engine {
         };
         *self.store.write() = None;
         let _no_flush_runs = store.flush_lock.lock().await;
-        store.wal.stop();
+        // A request that still has the store must not delay the next start.
+        store.wal.abandon();
         Ok(Some(evicted))
     }
 

@@ -36,7 +36,7 @@ pub struct Wal {
     shared: Arc<Shared>,
     thread: Mutex<Option<JoinHandle<()>>>,
     /// File lock that excludes other processes.
-    _lock: File,
+    lock: File,
 }
 
 /// State that callers share with the commit thread.
@@ -150,7 +150,7 @@ impl Wal {
             std::thread::Builder::new().name("wal-commit".into()).spawn(move || writer.run()).map_err(|e| {
                 Fault::unavailable("cannot start the commit thread of the log: check the limit of threads").caused_by(e)
             })?;
-        Ok((Wal { shared, thread: Mutex::new(Some(thread)), _lock: lock }, recovered))
+        Ok((Wal { shared, thread: Mutex::new(Some(thread)), lock }, recovered))
     }
 
     /// Appends records and waits until they are synced. Each record is a list of buffers that are written one after the
@@ -274,6 +274,14 @@ impl Wal {
         }
     }
 
+    /// Stops the log, and lets another one open its folder although this one is still referenced. It deletes nothing afterwards.
+    pub fn abandon(&self) {
+        self.stop();
+        self.shared.segments.lock().clear();
+        // If this fails, the lock ends with the last reference.
+        let _ = self.lock.unlock();
+    }
+
     fn delete_while(&self, unneeded: impl Fn(&SegmentFile) -> bool) -> Result<usize, Fault> {
         let mut segments = self.shared.segments.lock();
         let mut deleted = 0;
@@ -361,6 +369,19 @@ mod tests {
             }
         }
         (good, bad)
+    }
+
+    #[test]
+    fn an_abandoned_log_frees_its_folder_and_deletes_nothing() {
+        let dir = tempfile::tempdir().unwrap();
+        let (old, _) = open(dir.path(), WalOptions::default());
+        append(&old, b"first");
+        runtime().block_on(old.end_segment()).unwrap();
+        assert!(open_with(dir.path(), WalOptions::default(), Arc::new(SilentWalObserver)).is_err());
+        old.abandon();
+        let (_new, found) = open(dir.path(), WalOptions::default());
+        assert_eq!(old.trim(2).unwrap(), 0);
+        assert_eq!(read(&found).0, [(1, b"first".to_vec())]);
     }
 
     #[test]
