@@ -279,6 +279,16 @@ fn pods_of_one_name_in_two_namespaces_are_two_pods() {
 }
 
 #[test]
+fn a_sender_without_a_name_and_opentelemetry_add_up_without_pods() {
+    runtime().block_on(async {
+        let world = start().await;
+        push(&world, minutes(&world, &[("service_name", "shop")], "inside", 0..HOURS)).await;
+        push(&world, minutes(&world, &[("service_name", "shop"), OTEL.0], "outside", 0..HOURS)).await;
+        check_loads(&world, "{}", [1.0, 1.0], "without names").await;
+    });
+}
+
+#[test]
 fn a_dropped_label_stays_marked() {
     async fn check(world: &World, when: &str) {
         for (selector, group_by, is_marked) in [

@@ -67,6 +67,8 @@ struct Rival {
     profiler: Profiler,
     activity: Activity,
     amount: f64,
+    /// Its series name neither a profiler nor a place. Two such senders need not have seen the same processes.
+    is_anonymous: bool,
 }
 
 impl Group {
@@ -262,8 +264,11 @@ fn in_order(groups: Vec<Group>, places: &[Group]) -> Vec<Rival> {
     for Group { labels, time, amount, .. } in groups {
         let profiler = Profiler::of(&labels);
         let own = places.iter().filter(|group| Profiler::of(&group.labels) == profiler);
-        let places = Places::of(&Vec::from_iter(own.map(|group| (&group.labels, group.time.as_ref()))));
-        rivals.push(Rival { profiler, activity: Activity { time: time.unwrap_or_default(), places }, amount });
+        let series = Vec::from_iter(own.map(|group| (&group.labels, group.time.as_ref())));
+        let activity = Activity { time: time.unwrap_or_default(), places: Places::of(&series) };
+        let is_unnamed = matches!(profiler.kind, ProfilerKind::Other | ProfilerKind::OpenTelemetry);
+        let is_anonymous = is_unnamed && !series.is_empty() && activity.places.is_none();
+        rivals.push(Rival { profiler, activity, amount, is_anonymous });
     }
     let are_comparable = rivals.iter().all(|rival| rival.activity.is_comparable_with(&rivals[0].activity));
     let size = |rival: &Rival| if are_comparable { rival.activity.time.seconds() } else { rival.amount };
@@ -279,7 +284,8 @@ impl Rival {
         let is_external = self.profiler.kind.is_external() || other.profiler.kind.is_external();
         let has_pods = self.activity.has_pods() || other.activity.has_pods();
         let shows_same_pods = has_pods && self.activity.has_same_names_as(&other.activity);
-        self.profiler.kind != other.profiler.kind && self.amount > 0.0 && (is_external || shows_same_pods)
+        let are_different = self.profiler.kind != other.profiler.kind && !(self.is_anonymous && other.is_anonymous);
+        are_different && self.amount > 0.0 && (is_external || shows_same_pods)
     }
 
     /// The mean rate in one of its places.
