@@ -136,11 +136,14 @@ fn a_short_run_of_javac_is_recorded_from_its_start() {
     if !tools::have("javac", "javac", &["-version"]) {
         return;
     }
-    let ran = record(&dir, &["-o", "out", "--", "javac", "-d", "."]).arg(source("Brief.java")).output().unwrap();
-    assert!(ran.status.success() && ran.stdout.is_empty(), "{ran:?}");
+    let sources = ["Brief.java", "BriefProcessor.java"].map(source);
+    build(Command::new("javac").arg("-d").arg(dir.path()).args(sources));
+    let javac = ["-o", "out", "--", "javac", "-cp", ".", "-processor", "BriefProcessor", "-proc:only"];
+    let ran = record(&dir, &javac).arg(source("Brief.java")).output().unwrap();
+    // The JVM has the recording in its options.
+    assert!(ran.status.success() && ran.stdout.starts_with(b"/tmp/flamestore-"), "{ran:?}");
     let (_, functions) = written(&dir);
-    let first_phases = ["JavaCompiler.instance", "JavaCompiler.parseFiles", "JavaCompiler.initModules"];
-    assert!(first_phases.iter().any(|phase| functions.contains(phase)), "{functions}");
+    assert!(functions.contains("Brief.first"), "{functions}");
 }
 
 #[test]
