@@ -32,6 +32,14 @@ impl Scene {
         Scene::new(server.client(), server.client())
     }
 
+    /// Moves all profiles to blocks.
+    fn flush(&mut self, server: &mut Server) {
+        server.stop();
+        server.start_again();
+        self.writer = server.client();
+        self.reader = server.client();
+    }
+
     fn push(&self, name: &str, [from, until]: [i64; 2], format: &str, body: &[u8]) {
         let name: String = form_urlencoded::byte_serialize(name.as_bytes()).collect();
         let from = self.start + from;
@@ -164,18 +172,12 @@ fn a_constant_load_reads_the_same_from_heads_blocks_and_roll_ups() {
     let mut server = Server::start(&["-compactor.compaction-interval=50ms", "-validation.reject-older-than=0"]);
     let mut scene = Scene::of(&server);
     scene.start = (scene.start / 3600 - 5) * 3600;
-    let mut flush = |scene: &mut Scene| {
-        server.stop();
-        server.start_again();
-        scene.writer = server.client();
-        scene.reader = server.client();
-    };
     push_fleet(&scene, [0, 240]);
-    flush(&mut scene);
+    scene.flush(&mut server);
     push_fleet(&scene, [240, 600]);
     check_fleet(&scene);
     check_period(&scene);
-    flush(&mut scene);
+    scene.flush(&mut server);
     until_compacted(&server);
     check_fleet(&scene);
     check_period(&scene);
@@ -291,6 +293,37 @@ fn a_profile_with_sample_labels_counts_once() {
 }
 
 #[test]
+fn profiles_without_a_selected_sample_count_as_zero_in_heads_and_blocks() {
+    const TYPE: &str = "goroutines:goroutine:count:goroutine:count";
+    let mut server = Server::start(&[]);
+    let mut scene = Scene::of(&server);
+    let push = |scene: &Scene, from: i64, until: i64| {
+        for time in (from..until).step_by(15) {
+            let mut writer = PprofWriter::new();
+            writer.sample_type("goroutine", "count");
+            writer.period("goroutine", "count", 1);
+            let wait = writer.frame("wait");
+            writer.sample(&[wait], &[10], &[]);
+            if time == 300 {
+                writer.sample(&[wait], &[800], &[EncodedLabel::Text { key: "route", text: "x" }]);
+            }
+            scene.push("shop{pod=a}", [time, time + 15], "pprof", &writer.finish());
+        }
+    };
+    let filter = json!({"labelSelector": r#"{route="x"}"#});
+    let mean = |scene: &Scene, until| summary(&scene.ask(TYPE, [0, until], filter.clone())["total"], [("mean", 1.0)]);
+    push(&scene, 0, 600);
+    assert_eq!(mean(&scene, 600), [20.0]);
+    scene.flush(&mut server);
+    assert_eq!(mean(&scene, 600), [20.0]);
+    // The head now has no selected series.
+    push(&scene, 600, 1200);
+    assert_eq!(mean(&scene, 1200), [10.0]);
+    scene.flush(&mut server);
+    assert_eq!(scene.functions(TYPE, [0, 1200], 1.0, filter.clone()), rows([("wait", 10.0)]));
+}
+
+#[test]
 fn equal_labels_in_two_tenants_are_two_instances() {
     let server = Server::start(&["-auth.multitenancy-enabled=true"]);
     let mut scene = Scene::new(server.client(), server.client().tenant("a|b"));
@@ -374,11 +407,26 @@ fn a_range_has_its_share_of_a_profile_only_for_grafana() {
 }
 
 #[test]
+fn a_series_that_changes_its_interval_keeps_the_shares_of_its_functions() {
+    let server = Server::start(&[]);
+    let scene = Scene::of(&server);
+    for (range, interval, stack) in [([0, 600], 15, "main;old"), ([600, 1200], 60, "main;new")] {
+        for time in (range[0]..range[1]).step_by(interval as usize) {
+            scene.push("shop.inuse_space", [time, time + interval], "folded", format!("{stack} 100\n").as_bytes());
+        }
+    }
+    assert_eq!(scene.functions(MEMORY, [0, 1200], 1.0, json!({})), rows([("new", 50.0), ("old", 50.0)]));
+}
+
+#[test]
 fn grafana_is_told_if_snapshots_of_one_series_have_unequal_weights() {
     let server = Server::start(&[]);
     let scene = Scene::of(&server);
-    scene.memory("", [0, 600], 15, "main;old");
-    scene.memory("", [600, 1200], 60, "main;new");
+    for (range, interval) in [([0, 1200], 15), ([600, 1200], 60)] {
+        for time in (range[0]..range[1]).step_by(interval as usize) {
+            scene.push("shop.inuse_space", [time, time + interval], "folded", format!("f{interval} 9\n").as_bytes());
+        }
+    }
     let grafana = server.client().with_header("X-Grafana-User", "admin");
     let root = |range| {
         let request = scene.request(MEMORY, range, &json!({}));

@@ -23,5 +23,5 @@ pub use summary::{
     ResultCache, SummaryFiles, SummarySearch, TotalDecoder, TreeDecoder,
 };
 pub use sums::{InstanceShare, QuantityQuery, QuantitySteps, SeriesQuery};
-pub use timed_points::{can_exclude_series, other_series, timed_points};
+pub use timed_points::{other_series, timed_points};
 pub use write::{DroppedLabels, Health, Ingester, Lookup, Presence, Pushed, PushedProfile};

@@ -42,7 +42,6 @@ pub use fold::{Fold, FoldOptions, InstanceSum, SeriesPlace};
 pub use instance::Instance;
 pub(crate) use instance::{Part, SeriesGroup};
 pub use loads::{InstanceLoad, LoadSum, WindowLoad};
-pub use readings::points_need_schedule;
 pub use rows::ProfileRows;
 pub use sum::QuantitySum;
 pub use weights::{TreePart, TreePlan, tolerated_error};

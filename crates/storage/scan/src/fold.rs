@@ -17,7 +17,6 @@ use flamestore_model::{TenantId, TreeQuery};
 use crate::block_reads::BlockReads;
 use crate::read_context::ReadContext;
 use crate::select::memory::QueryMemory;
-pub(crate) use instances::ListedInstances;
 
 /// The reads of one query.
 pub(crate) struct RowScan<'a> {

@@ -198,7 +198,10 @@ fn owners_of_instances(
         return None;
     }
     let key = key(&[tenant.as_str(), service]);
-    Some(member_indexes(ring, key).take(count as usize).map(|member| Owner { member, key }).collect())
+    // Each owner lists the instances itself, and only members with one protocol list them in the same order.
+    let protocol = ring.owners(key).next()?.protocol;
+    let owners = member_indexes(ring, key).zip(ring.owners(key)).filter(|(_, owner)| owner.protocol == protocol);
+    Some(owners.take(count as usize).map(|(member, _)| Owner { member, key }).collect())
 }
 
 /// Estimates the rows of profiles of each selected service.

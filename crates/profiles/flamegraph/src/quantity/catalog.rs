@@ -13,7 +13,6 @@ use hashbrown::HashMap;
 
 use super::finder::{InstanceFinder, SeriesInstance};
 use super::fold::{Fold, FoldOptions, ListedSeries};
-use super::readings::needs_schedule;
 use super::rows::{HeldSeries, ProfileRows};
 use super::sets::DisjointSets;
 
@@ -28,7 +27,7 @@ pub struct SeriesCatalog {
 }
 
 impl SeriesCatalog {
-    /// Series that `selector` does not match only show the [schedule](needs_schedule) of their instances.
+    /// Series that `selector` does not match only show when their instances ran.
     pub fn new(options: FoldOptions, selector: Selector) -> Self {
         SeriesCatalog {
             options,
@@ -45,7 +44,7 @@ impl SeriesCatalog {
         self.instances.clear();
     }
 
-    /// Returns the number of a series. `times` are those of some of its selected profiles.
+    /// Returns the number of a series. `times` are those of some of its profiles.
     pub fn add(&mut self, labels: Labels, instance: SeriesInstance, times: &[i64]) -> u32 {
         let number = *self.numbers.entry(labels).or_insert_with_key(|labels| {
             let number = self.sets.add();
@@ -58,12 +57,11 @@ impl SeriesCatalog {
                 is_sorted: true,
                 notes: Vec::new(),
             };
-            self.series.push(ListedSeries { number, held, has_durations: true, in_memory: Vec::new() });
+            self.series.push(ListedSeries { number, held, in_memory: Vec::new() });
             number
         });
         self.sets.join(number, *self.instances.entry(instance.id).or_insert(number));
         let series = &mut self.series[number as usize];
-        series.has_durations &= instance.has_durations;
         series.held.is_in_range |= times.iter().any(|time| self.options.window.contains(*time));
         number
     }
@@ -89,12 +87,6 @@ impl SeriesCatalog {
                 self.series[number as usize].in_memory.push(rows);
             }
         }
-    }
-
-    /// The selected series whose readings depend on the other series of their instances.
-    pub fn needing_schedule(&self) -> impl Iterator<Item = &Labels> {
-        let needs = |it: &&ListedSeries| it.held.is_selected && needs_schedule(&it.held.labels, it.has_durations);
-        self.series.iter().filter(needs).map(|series| &series.held.labels)
     }
 
     /// The instances are sorted by their first series, like the rows of a block.

@@ -61,7 +61,8 @@ impl DaySum {
         for (extent, instances) in &instance.presence.running {
             self.add_level(*extent, 0.0, *instances);
         }
-        for (reading, part) in instance.readings.iter().zip(&instance.whole) {
+        for part in &instance.whole {
+            let reading = &instance.readings[part.reading as usize];
             if let Some(extent) = reading.extent.cut(instance.window) {
                 self.add_level(extent, part.total as f64 * reading.factor, 0.0);
             }

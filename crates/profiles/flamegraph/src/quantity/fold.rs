@@ -34,7 +34,6 @@ pub trait InstanceSum {
 pub(super) struct ListedSeries {
     pub(super) number: u32,
     pub(super) held: HeldSeries,
-    pub(super) has_durations: bool,
     /// Its rows that need no read.
     pub(super) in_memory: Vec<ProfileRows>,
 }

@@ -22,7 +22,7 @@ pub struct Instance<'a> {
     pub(super) readings: Vec<Reading>,
     /// The index of the reading of each profile.
     reading_of: Vec<u32>,
-    /// The total of each reading in all selected series.
+    /// The total in all selected series of each reading that they have.
     pub(super) whole: Vec<Part>,
     pub(super) presence: Presence,
 }
@@ -50,7 +50,8 @@ impl<'a> Instance<'a> {
         options: FoldOptions,
         mark_finder: &mut MarkFinder,
     ) -> Option<Self> {
-        let timing = Timing::of(&rows.selected().find(|series| !series.rows.is_empty())?.labels);
+        rows.selected().find(|series| series.is_in_range || !series.rows.is_empty())?;
+        let timing = Timing::of(&rows.series.iter().find(|series| !series.rows.is_empty())?.labels);
         let range = NanosRange::of(options.range);
         let window = window.cut(range)?;
         let mut readings = readings::of_instance(rows, options.kind, timing, options.ends_now.then_some(range.until));
@@ -58,20 +59,30 @@ impl<'a> Instance<'a> {
         for (at, reading) in (0..).zip(&readings) {
             reading_of[reading.profile as usize] = at;
         }
-        let mut whole = Vec::from_iter((0..readings.len() as u32).map(|reading| Part { reading, total: 0 }));
+        let mut totals = vec![None::<i64>; readings.len()];
         for series in rows.series.iter_mut().filter(|series| series.is_selected) {
             let index = |row: &Row| reading_of[row.profile as usize] as usize;
             series.is_in_range |=
                 series.rows.iter().filter_map(|row| readings.get(index(row))).any(|it| it.is_in(range));
             let marks = mark_finder.marks_of(&series.labels);
             for row in &series.rows {
-                if let Some(part) = whole.get_mut(index(row)) {
-                    part.total = part.total.saturating_add(row.total);
-                    readings[part.reading as usize].marks |= marks;
+                if let Some(total) = totals.get_mut(index(row)) {
+                    *total = Some(total.unwrap_or(0).saturating_add(row.total));
+                    readings[index(row)].marks |= marks;
                 }
             }
         }
-        let presence = Presence::of(&readings, options.kind, timing).within(window);
+        let mut whole = Vec::with_capacity(readings.len());
+        whole.extend((0..).zip(totals).filter_map(|(reading, total)| Some(Part { reading, total: total? })));
+
+        // An instance with a selected profile in the range counts for all its time. Its other profiles have the value 0.
+        let presence = if rows.selected().any(|series| series.is_in_range) {
+            Presence::of(&readings, options.kind, timing)
+        } else {
+            let selected = Vec::from_iter(whole.iter().map(|part| readings[part.reading as usize]));
+            Presence::of(&selected, options.kind, timing)
+        };
+        let presence = presence.within(window);
         Some(Instance { rows, window, readings, reading_of, whole, presence })
     }
 
@@ -86,7 +97,7 @@ impl<'a> Instance<'a> {
 
     /// Whether it ran in the window, or has a profile with a time in it.
     pub(super) fn is_present(&self) -> bool {
-        !self.presence.covered.is_empty() || self.readings.iter().any(|reading| self.contains(reading.time))
+        !self.presence.covered.is_empty() || self.whole.iter().any(|part| self.contains(self.profile_of(*part).time))
     }
 
     /// Whether it lacks data in the window, and has a profile in the range that the window is a part of.

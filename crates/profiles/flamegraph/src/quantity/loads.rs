@@ -130,7 +130,8 @@ impl Rows {
                 row.instance_seconds += count * seconds;
             });
         }
-        for (reading, part) in instance.readings.iter().zip(&instance.whole) {
+        for part in &instance.whole {
+            let reading = &instance.readings[part.reading as usize];
             self.spread(reading.extent, |row, seconds| {
                 let amount = part.total as f64 * reading.factor * seconds;
                 row.amount += amount;

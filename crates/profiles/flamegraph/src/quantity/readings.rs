@@ -8,7 +8,6 @@ use flamestore_model::labels::names;
 use flamestore_model::marks::{Mark, Marks};
 use flamestore_model::senders::{LONGEST_PROFILE_NANOS, MAX_DURATION_NANOS, Timing};
 use flamestore_model::time::SECOND_NANOS;
-use flamestore_model::{Labels, SeriesPoints};
 use foldhash::fast::RandomState;
 use hashbrown::{HashMap, HashSet};
 
@@ -28,17 +27,6 @@ const MAX_PAUSING_INTERVAL: i64 = 31 * SECOND_NANOS;
 const CONTINUOUS_DURATION: i64 = 9 * SECOND_NANOS;
 /// A snapshot starts within this time of the end of the previous one of its process.
 const SNAPSHOT_JITTER: i64 = SECOND_NANOS;
-
-/// Returns whether the readings of a series depend on the times of all profiles of its instance, selected or not.
-pub(super) fn needs_schedule(labels: &Labels, has_durations: bool) -> bool {
-    let timing = Timing::of(labels);
-    timing.interval_nanos.is_none() && (timing.pauses || timing.may_pause || !has_durations)
-}
-
-/// The same for a series in memory.
-pub fn points_need_schedule(series: &SeriesPoints) -> bool {
-    needs_schedule(&series.labels, series.points.iter().all(|point| duration(point.duration_nanos).is_some()))
-}
 
 pub(super) fn duration(stored_nanos: i64) -> Option<i64> {
     (1..=MAX_DURATION_NANOS).contains(&stored_nanos).then_some(stored_nanos)
@@ -71,15 +59,7 @@ impl Reading {
     }
 }
 
-/// The series that have a row of a profile.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Holders {
-    None,
-    Unselected,
-    Selected,
-}
-
-/// Returns the readings of the selected profiles, sorted by their start. `present` is the end of the range if that is now.
+/// Returns the readings of all profiles, selected or not, sorted by their start. `present` is the end of the range if that is now.
 pub(super) fn of_instance(
     rows: &InstanceRows,
     kind: QuantityKind,
@@ -87,16 +67,15 @@ pub(super) fn of_instance(
     present: Option<i64>,
 ) -> Vec<Reading> {
     let profiles = &rows.profiles.all;
-    let mut holders = vec![Holders::None; profiles.len()];
+    let mut has_row = vec![false; profiles.len()];
     for series in &rows.series {
-        let holder = if series.is_selected { Holders::Selected } else { Holders::Unselected };
         for row in &series.rows {
-            holders[row.profile as usize] = holder.max(holders[row.profile as usize]);
+            has_row[row.profile as usize] = true;
         }
     }
     let time_of = |profile: &u32| profiles[*profile as usize].time;
     let mut order = Vec::from_iter(0..profiles.len() as u32);
-    order.retain(|profile| holders[*profile as usize] != Holders::None);
+    order.retain(|profile| has_row[*profile as usize]);
     if !profiles.is_sorted_by(|a, b| a.time < b.time) {
         order.sort_by_key(|profile| (time_of(profile), &profiles[*profile as usize].id));
     }
@@ -114,13 +93,12 @@ pub(super) fn of_instance(
     let rules = Rules { profiles, kind, timing, present, durations, kept_shares, after_refusals };
     let mut readings = Vec::with_capacity(order.len());
     for (at, simultaneous) in order.chunk_by(|a, b| time_of(a) == time_of(b)).enumerate() {
-        let selected = simultaneous.iter().filter(|profile| holders[**profile as usize] == Holders::Selected);
         let mut instances = 1.0;
         if simultaneous.len() > 1 {
-            let count = selected.clone().count();
+            let count = simultaneous.len();
             instances = processes.get(&times[at]).map_or(1, |processes| count.min(*processes)) as f32 / count as f32;
         }
-        for profile in selected {
+        for profile in simultaneous {
             let reading = rules.reading(*profile, Schedule { times: &times, at }, instances);
             if reading.extent.nanos() > 0 {
                 readings.push(reading);
@@ -347,11 +325,11 @@ fn until_next(schedule: Schedule<'_>) -> Option<i64> {
 /// Returns, by profile, the share of such profiles that sampling has kept. A profile has none if the selection has the
 /// others too, without their stacks.
 fn kept_shares(rows: &InstanceRows) -> HashMap<u32, f64, RandomState> {
-    let stripped = rows.selected().filter(|series| series.labels.get(names::SAMPLED).is_some());
+    let stripped = rows.series.iter().filter(|series| series.labels.get(names::SAMPLED).is_some());
     let mut stripped: Vec<i64> = stripped.flat_map(|series| &series.rows).map(|row| rows.time_of(row)).collect();
     stripped.sort_unstable();
     let mut shares = HashMap::default();
-    for series in rows.selected() {
+    for series in &rows.series {
         for note in &series.notes {
             let Some(share) = note.annotation.kept_share() else { continue };
             let time = note.time_nanos;
@@ -365,7 +343,7 @@ fn kept_shares(rows: &InstanceRows) -> HashMap<u32, f64, RandomState> {
 }
 
 fn times_after_refusals(rows: &InstanceRows) -> HashSet<i64, RandomState> {
-    let notes = rows.selected().flat_map(|series| &series.notes);
+    let notes = rows.series.iter().flat_map(|series| &series.notes);
     notes.filter(|note| note.annotation.tells_of_refusals()).map(|note| note.time_nanos).collect()
 }
 
@@ -373,7 +351,7 @@ fn times_after_refusals(rows: &InstanceRows) -> HashSet<i64, RandomState> {
 /// Returns the number of processes at each time that has several.
 fn processes_by_time(rows: &InstanceRows) -> HashMap<i64, usize, RandomState> {
     let mut processes = HashMap::default();
-    for series in rows.selected() {
+    for series in &rows.series {
         for same in series.rows.chunk_by(|a, b| rows.time_of(a) == rows.time_of(b)).filter(|same| same.len() > 1) {
             let most = processes.entry(rows.time_of(&same[0])).or_insert(0);
             *most = same.len().max(*most);

@@ -67,7 +67,7 @@ pub(super) struct Row {
 
 pub(crate) struct HeldSeries {
     pub(crate) labels: Labels,
-    /// If false, its rows only show the schedule of the instance.
+    /// If false, its rows only show when the instance ran.
     pub(super) is_selected: bool,
     /// It is known to have a profile in the range of the query.
     pub(super) is_in_range: bool,

@@ -137,7 +137,7 @@ impl QuantitySum {
     }
 
     /// Adds a window of the range. `series` has all timed points of some services in [`read_range`](super::read_range), with
-    /// all labels. Series that `selector` does not match only show the schedule of their instances.
+    /// all labels. Series that `selector` does not match only show when their instances ran.
     ///
     /// # Errors
     /// The groups need more memory than allowed.

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use flamestore_flamegraph::TreeMerger;
 use flamestore_flamegraph::quantity::{
-    Quantities, QuantityKind, QuantityOptions, QuantitySeries, QuantitySum, read_range,
+    Quantities, QuantityKind, QuantityOptions, QuantitySeries, QuantitySum, Summary, read_range,
 };
-use flamestore_model::{FaultId, Labels, Point, ProfileId, ProfileType, Selector, SeriesPoints, TimeRange};
+use flamestore_model::{FaultId, Labels, Matcher, Point, ProfileId, ProfileType, Selector, SeriesPoints, TimeRange};
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 
@@ -587,6 +587,28 @@ fn a_sample_label_that_a_profile_lacks_has_the_value_zero() {
 }
 
 #[test]
+fn a_filter_on_a_sample_label_has_the_values_of_its_group() {
+    let mut store = Store::default();
+    for time in every(15, 0, 7200) {
+        let burst = (time == 3000).then_some(("x", 4800));
+        store.split("a", time * 1000, 15_000, &Vec::from_iter([("y", 10)].into_iter().chain(burst)));
+        store.split("b", time * 1000, 15_000, &[("y", 10)]);
+    }
+    let whole = range(0, 7_200_000);
+    let selector = Selector::default().and(Matcher::any_of("pool", ["x"]).unwrap());
+    for (kind, mean) in [(QuantityKind::Level, 10.0), (QuantityKind::Rate, 10.0 / 15.0)] {
+        let options = QuantityOptions { step_ms: Some(600_000), exemplars: true, ..QuantityOptions::default() };
+        let mut sum = QuantitySum::new(kind, whole, options, MAX_BYTES);
+        sum.add(whole, &store.read(whole), &selector).unwrap();
+        let filtered = sum.finish().total;
+        let Summary { instances, coverage, profiles, .. } = filtered.summary;
+        assert_close([filtered.summary.mean, instances, coverage, profiles as f64], [mean, 1.0, 1.0, 1.0]);
+        assert_eq!(points(&filtered), points(&store.ask(kind, [0, 7200], 600, &["pool"]).groups[1]));
+        assert_eq!(filtered.points.iter().filter(|point| point.exemplar.is_some()).count(), 1);
+    }
+}
+
+#[test]
 fn processes_with_equal_labels_add_their_rates_and_their_levels() {
     let with_duration = |duration| {
         let mut store = Store::default();
@@ -676,8 +698,9 @@ fn a_flame_graph_has_the_part_of_a_profile_that_is_in_the_range() {
 #[test]
 fn a_flame_graph_reports_weights_that_it_cannot_apply() {
     let mut store = Store::default();
-    store.pod("a", every(10, 0, 1800).chain(every(60, 1800, 3600)), 0, 100);
-    // The first half has 6 of 7 profiles.
+    store.pod("a", every(10, 0, 3600), 10, 100);
+    store.pod("a", every(60, 5, 3600), 60, 100);
+    // The first of these two processes has 6 of 7 profiles.
     let (_, _, error) = store.shares(QuantityKind::Level, [0, 3600]);
     assert!((error - (6.0 / 7.0 - 0.5)).abs() < 0.02, "{error}");
 }

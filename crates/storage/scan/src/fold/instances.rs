@@ -104,7 +104,7 @@ impl RowScan<'_> {
         Ok(sum)
     }
 
-    /// The series of the queries `others` only show the schedules of their instances.
+    /// The series of the queries `others` only show when their instances ran.
     pub(crate) async fn list_instances(
         &self,
         batch: &ServiceBatch,

@@ -3,15 +3,12 @@
 use std::sync::Arc;
 
 use flamestore_block::read::ProfileIds;
-use flamestore_contract::{
-    Answer, InstanceShare, QuantityQuery, QueryResult, Reader, can_exclude_series, other_series,
-};
-use flamestore_flamegraph::quantity::{FoldOptions, QuantitySum};
-use flamestore_model::{Fault, SeriesPoints, TenantId, TreeQuery};
+use flamestore_contract::{Answer, InstanceShare, QuantityQuery, QueryResult, Reader, other_series};
+use flamestore_flamegraph::quantity::QuantitySum;
+use flamestore_model::{Fault, SeriesPoints, TenantId};
 use flamestore_tasks::blocking;
 
-use crate::fold::listing::ServiceBatch;
-use crate::fold::{ListedInstances, RowScan};
+use crate::fold::RowScan;
 use crate::read_context::{ReadContext, SnapshotReader};
 use crate::snapshot::ReadSnapshot;
 
@@ -44,31 +41,27 @@ impl ReadContext {
         let blocks = if lists_blocks { Arc::default() } else { std::mem::take(&mut snapshot.blocks) };
         let reader = SnapshotReader(self, snapshot);
         let (mut points, mut merged) = reader.points(tenant, &query.points).await?.split();
+        let others = other_series(select);
+        for query in &others {
+            points.extend(merged.add(reader.points(tenant, query).await?));
+        }
+        // Pushes wait for the memory of flushed heads.
+        drop(reader);
         points.extend_from_slice(&query.more);
         // The catalog has a copy of them.
         let _memory = self.bounds.memory.count(2 * points.iter().map(SeriesPoints::bytes).sum::<usize>());
-        // Pushes wait for the memory of flushed heads, so they are kept only if their other series may be needed.
-        let reader = can_exclude_series(select).then_some(reader);
 
         let mut sum = query.empty_sum(self.bounds.max_bytes);
         let options = sum.fold_options(query.steps.window);
         let services: Vec<&str> = points.iter().map(|series| series.labels.service()).collect();
-        let batches = scan.service_batches(&blocks, &services);
-        let readers = std::iter::repeat_n(reader.map(Arc::new), batches.len());
-        for (batch, reader) in batches.iter().zip(readers) {
-            let is_in_batch = |series: &SeriesPoints| batch.has(series.labels.service());
-            let mut points: Vec<SeriesPoints> = points.extract_if(.., |series| is_in_batch(series)).collect();
-            let mut listed = list_with_points(scan, batch, &[], &mut points, options).await?;
-            if let Some(reader) = reader {
-                let others = other_series(select, listed.catalog.needing_schedule());
-                for query in &others {
-                    points.extend(merged.add(reader.points(tenant, query).await?).into_iter().filter(is_in_batch));
-                }
-                if !others.is_empty() {
-                    listed = list_with_points(scan, batch, &others, &mut points, options).await?;
-                }
-            }
-            drop(points);
+        for batch in &scan.service_batches(&blocks, &services) {
+            let of_batch: Vec<_> = points.extract_if(.., |series| batch.has(series.labels.service())).collect();
+            let mut listed = scan.list_instances(batch, &others, options).await?;
+            let listed = blocking(move || {
+                listed.catalog.add_points(&of_batch);
+                listed
+            })
+            .await?;
             sum = scan.fold(batch, listed, query.share, sum).await?;
             if has_all_instances {
                 sum.end_services();
@@ -76,21 +69,4 @@ impl ReadContext {
         }
         Ok(merged.map(|()| sum))
     }
-}
-
-async fn list_with_points(
-    scan: &RowScan<'_>,
-    batch: &ServiceBatch,
-    others: &[TreeQuery],
-    points: &mut Vec<SeriesPoints>,
-    options: FoldOptions,
-) -> Result<ListedInstances, Fault> {
-    let mut listed = scan.list_instances(batch, others, options).await?;
-    let taken = std::mem::take(points);
-    (listed, *points) = blocking(move || {
-        listed.catalog.add_points(&taken);
-        (listed, taken)
-    })
-    .await?;
-    Ok(listed)
 }

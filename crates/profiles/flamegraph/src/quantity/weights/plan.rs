@@ -1,5 +1,5 @@
 //! Plans the plain merges whose weighted sum is a flame graph. Usually one is enough. Short ranges need more for the
-//! profiles that straddle their ends, and instances with different intervals for each interval.
+//! profiles that straddle their ends. Different intervals need one each, whether they are those of several instances or of one.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,6 +14,10 @@ use crate::tree::Tree;
 
 /// Maximum number of sets of series that are merged separately.
 const MAX_CLASSES: usize = 8;
+/// Maximum number of times at which the merge of such a set is divided because intervals change.
+const MAX_CHANGES: usize = 4;
+/// The ratio between the weights of consecutive profiles from which their interval has changed. Jitter stays below it.
+const CHANGED_WEIGHT: f64 = 1.2;
 /// More merges are used only if they reduce the error by more than this.
 pub(super) const TOLERATED_ERROR: f64 = 0.005;
 /// In an hour or more, a profile counts whole at its time as long as that misplaces at most this share. The shares of
@@ -90,7 +94,7 @@ pub(super) struct Planner<'a> {
 }
 
 impl Planner<'_> {
-    /// Plans merges of whole profiles if they misplace at most `tolerated`. Otherwise also tries slices at the ends of the range.
+    /// Plans merges of whole profiles if they misplace at most `tolerated`. Otherwise also tries slices of time.
     pub(super) fn plan(&self, tolerated: f64) -> TreePlan {
         let Some(times) = self.weights.times else { return TreePlan::default() };
         let one = Classes { of_series: vec![0; self.series.len()], matchers: vec![None] };
@@ -105,9 +109,15 @@ impl Planner<'_> {
         let inner_from = self.weights.range.from.max(self.weights.straddling_until.saturating_add(1));
         let mut plans = Vec::new();
         for classes in &all {
-            plans.push(self.plan_of(classes, times, |_| [i64::MIN; 2]));
+            plans.push(self.plan_of(classes, times, |_| Vec::new()));
             let straddling = self.straddling_of(classes);
-            plans.push(self.plan_of(classes, times, |class| [inner_from, straddling[class]]));
+            let ends = |class: usize| vec![inner_from, straddling[class]];
+            plans.push(self.plan_of(classes, times, ends));
+            if plans.iter().all(|plan| plan.error > tolerated.max(TOLERATED_IN_HOURS)) {
+                plans.push(
+                    self.plan_of(classes, times, |class| [ends(class), self.changes_of(classes, class)].concat()),
+                );
+            }
         }
         simplest(plans).unwrap_or_default()
     }
@@ -154,13 +164,20 @@ impl Planner<'_> {
         found
     }
 
-    /// Plans one merge for each class and each of three slices of time. `cuts` gives the starts of the last two slices.
-    fn plan_of(&self, classes: &Classes, times: TimeRange, cuts: impl Fn(usize) -> [i64; 2]) -> TreePlan {
+    /// The times at which the series of a class change their intervals. Of too many, it has evenly spread ones.
+    fn changes_of(&self, classes: &Classes, class: usize) -> Vec<i64> {
+        let members = self.series.iter().zip(&classes.of_series).filter(|(_, of)| **of == class);
+        let changes: BTreeSet<i64> = members.flat_map(|((_, series), _)| changes_of_weight(series)).collect();
+        changes.iter().copied().step_by(changes.len().div_ceil(MAX_CHANGES).max(1)).collect()
+    }
+
+    /// Plans one merge for each class and slice of time. `cuts` gives the starts of all slices of a class but the first.
+    fn plan_of(&self, classes: &Classes, times: TimeRange, cuts: impl Fn(usize) -> Vec<i64>) -> TreePlan {
+        let cuts = Vec::from_iter((0..classes.matchers.len()).map(cuts));
         let mut cells: BTreeMap<(usize, usize), Vec<&Entry>> = BTreeMap::new();
         for ((_, series), class) in self.series.iter().zip(&classes.of_series) {
-            let cuts = cuts(*class);
             for entry in series.entries().filter(|entry| times.overlaps(entry.times)) {
-                let slice = cuts.iter().filter(|cut| **cut <= entry.times.from_nanos).count();
+                let slice = cuts[*class].iter().filter(|cut| **cut <= entry.times.from_nanos).count();
                 cells.entry((*class, slice)).or_default().push(entry);
             }
         }
@@ -234,6 +251,20 @@ impl Planner<'_> {
         let of_series = self.series.iter().map(|(labels, _)| class_of(labels)).collect();
         Some(Classes { of_series, matchers: (0..count).map(matcher).collect::<Option<_>>()? })
     }
+}
+
+/// Returns the times from which the profiles of a series have another weight than those before them.
+fn changes_of_weight(series: &SeriesWeights) -> Vec<i64> {
+    let mut entries = Vec::from_iter(series.entries().filter(|entry| entry.weighted > 0.0));
+    entries.sort_by_key(|entry| entry.times.from_nanos);
+    let mut changes = Vec::new();
+    for [earlier, later] in entries.array_windows() {
+        let change = (later.weighted / later.stored) / (earlier.weighted / earlier.stored);
+        if earlier.times.to_nanos < later.times.from_nanos && change.max(change.recip()) > CHANGED_WEIGHT {
+            changes.push(later.times.from_nanos);
+        }
+    }
+    changes
 }
 
 /// Returns the plan with the fewest merges among those that are about as exact as the best one.
