@@ -34,6 +34,7 @@ mod native;
 mod notices;
 mod otel_variables;
 mod otlp;
+mod oversized;
 mod own_code;
 mod protocols;
 mod quantities;

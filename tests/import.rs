@@ -231,12 +231,15 @@ fn each_damaged_file_is_listed_and_the_other_objects_are_imported() {
 
 #[test]
 fn a_profile_above_a_limit_is_counted_and_fails_the_command() {
-    let server = Server::start(&["-validation.max-profile-stacktrace-samples=1"]);
+    let server = Server::start(&["-validation.max-length-label-value=100"]);
     let bucket = tempfile::tempdir().unwrap();
-    v1_block(bucket.path(), "anonymous", 1, &fleet(days_ago(1)));
+    let mut profiles = fleet(days_ago(1));
+    profiles
+        .push(Profile::cpu(&[("service_name", "mail"), ("zone", &"z".repeat(101))], days_ago(1)).with("main", 1, 0));
+    v1_block(bucket.path(), "anonymous", 1, &profiles);
     let ran = import(&server, bucket.path(), &[]);
     ran.failed(3, "");
-    has(&String::from_utf8_lossy(&ran.out), &["imported 1 profiles", "refused 40", "max_profile_stacktrace_samples"]);
+    has(&String::from_utf8_lossy(&ran.out), &["imported 41 profiles", "refused 1", "max_label_value_length"]);
 }
 
 #[test]

@@ -54,6 +54,7 @@ pub(crate) const TARGETS: &[(&str, Check)] = &[
     ("jwt", credentials::jwt),
     ("key_set", credentials::key_set),
     ("login_code", credentials::login_code),
+    ("lz4", files::lz4),
     ("otlp", otlp_export),
     ("perf", |bytes| assert!(flamestore_record::sampled_nanos(bytes) >= 0)),
     ("perf_parts", files::perf_parts),
@@ -87,18 +88,15 @@ fn ingest(format: &str, content_type: &str, body: Bytes) -> Result<Ingested, Fau
     read(&IngestRequest { params: &params, content_type, content_encoding: "", body, now_nanos, caps })
 }
 
-/// Converts a form of Datadog's profilers. The result must consist of valid pprofs within the limits.
+/// Converts a form of Datadog's profilers. The result must consist of valid pprofs.
 fn datadog_form(body: Vec<u8>) {
     let params = &IngestParams::from_pairs::<&str, &str>([]);
-    let caps = DecodeLimits { max_inflated_bytes: MAX_BYTES, max_samples: 20, ..DecodeLimits::default() };
+    let caps = DecodeLimits { max_inflated_bytes: MAX_BYTES, ..DecodeLimits::default() };
     let content_type = "multipart/form-data; boundary=B";
     let request = IngestRequest { params, content_type, content_encoding: "", body: body.into(), now_nanos: 1, caps };
     let Ok(ingested) = datadog::read(&request, &datadog::AgentTags::default()) else { return };
     for profile in ingested.profiles {
-        let profile = decode(&profile.pprof, 0).expect("the converted profile is valid");
-        // Resampling cannot keep a total beyond the largest number. The check of a push refuses such a profile.
-        let total = profile.values.iter().try_fold(0_i64, |sum, value| sum.checked_add(*value));
-        assert!(profile.samples.len() <= caps.max_samples || total.is_none_or(|total| total == i64::MAX));
+        decode(&profile.pprof, 0).expect("the converted profile is valid");
     }
 }
 

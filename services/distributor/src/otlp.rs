@@ -1,9 +1,9 @@
 //! Processes OTLP requests, after gRPC or HTTP has converted them to uncompressed protobuf.
 
 use bytes::Bytes;
-use flamestore_formats::otlp::{self, Declared, Export};
-use flamestore_formats::{DecodeLimits, caps::profile_too_large};
-use flamestore_ingest::{LeftOut, MAX_INFLATED_BYTES, too_large};
+use flamestore_formats::DecodeLimits;
+use flamestore_formats::otlp::{self, Declared, Export, Rejection};
+use flamestore_ingest::{LeftOut, MAX_INFLATED_BYTES, decode_limits, too_large};
 use flamestore_memory::{DecodeReservation, RequestBudget};
 use flamestore_model::{Fault, TenantId};
 use flamestore_proto::opentelemetry::proto::collector::profiles::v1development::{
@@ -12,11 +12,12 @@ use flamestore_proto::opentelemetry::proto::collector::profiles::v1development::
 use http::HeaderMap;
 
 use crate::content_id::IdempotencyKey;
-use crate::http::caps;
 use crate::namespaces::Destination;
 use crate::push::Distributor;
-use crate::reading;
+use crate::push_message::MAX_OBJECTS;
 use crate::receipt::PushReceipt;
+use crate::refusals::{Cause, Refusal, service_of};
+use crate::{reading, undecoded};
 
 /// The gRPC service that exporters call. Connect requests use the same path.
 pub const SERVICE: &str = "opentelemetry.proto.collector.profiles.v1development.ProfilesService";
@@ -42,23 +43,35 @@ pub(crate) async fn export(
     let tenant = destination.tenant;
     let (mut profiles, mut reservations, mut left_out) = (Vec::new(), Vec::new(), LeftOut::default());
     let mut first_fault = None;
-    for message in messages {
-        let bytes = message.len();
-        let read = read(distributor, tenant, message, declared, request_budget).await;
-        let (export, reservation) = read.inspect_err(|fault| distributor.count_refused(tenant, fault, bytes))?;
+    let mut rejections = Vec::new();
+    destination.trace.facts().bytes = messages.iter().map(Bytes::len).sum();
+    for message in &messages {
+        let read = read(distributor, tenant, message.clone(), declared, request_budget).await;
+        let (export, reservation) = read.inspect_err(|_| note_undecoded(&destination, &messages))?;
         reservations.push(reservation);
-        distributor.count_notes(tenant, &export.ingested.notes);
         left_out.notes.add(&export.ingested.notes);
         if let Some(fault) = export.first_fault {
-            distributor.count_refused_profiles(tenant, &fault, export.refused);
             left_out.refuse(export.refused, &fault);
             first_fault.get_or_insert(fault);
         }
+        rejections.extend(export.rejections);
         profiles.extend(export.ingested.profiles);
     }
+    drop(messages);
+    for Rejection { labels, fault, profiles } in &rejections {
+        let refusal = Refusal::new(destination.tenant_of(labels), service_of(labels), Cause::Refused(fault));
+        distributor.refusals.add_undecoded(Refusal { profiles: *profiles, ..refusal }, 0);
+    }
+    destination.note_profiles(&profiles);
+    distributor.report_notes(&destination, &left_out.notes);
     key.inspect(|key| profiles.iter_mut().for_each(|profile| key.add_to(profile)));
     let pushed = distributor.push_partly(&destination, profiles, request_budget).await;
     merged_result(pushed, first_fault, left_out)
+}
+
+/// Names the services of requests that fail as a whole.
+fn note_undecoded(destination: &Destination<'_>, messages: &[Bytes]) {
+    destination.note(messages.iter().flat_map(|message| undecoded::otlp(message)).take(MAX_OBJECTS));
 }
 
 async fn read(
@@ -74,14 +87,9 @@ async fn read(
     if bytes > max {
         return Err(too_large(max));
     }
-    let max_caps = caps(&limits);
+    let max_caps = decode_limits(&limits);
     let read = move |caps: DecodeLimits| {
         let export = otlp::read(&message, declared, &caps)?;
-        // Profiles share tables, so a converted profile can be larger than the request. The error makes `within` try
-        // again with higher limits.
-        if export.is_over_size && caps != max_caps {
-            return Err(profile_too_large(&caps));
-        }
         let held = export.ingested.held_bytes();
         Ok((export, held))
     };

@@ -24,11 +24,8 @@ pub(crate) async fn within<T: Send + 'static>(
             },
             ..caps
         };
-        ReadAttempt::of(read(lowered), |fault| match fault.id {
-            FaultId::UnfoldsTooLarge => lowered.max_inflated_bytes != caps.max_inflated_bytes,
-            FaultId::ProfileTooLarge => lowered.max_profile_bytes != caps.max_profile_bytes,
-            _ => false,
-        })
+        let is_of_size = |fault: &Fault| [FaultId::UnfoldsTooLarge, FaultId::ProfileTooLarge].contains(&fault.id);
+        ReadAttempt::of(read(lowered), |fault| lowered != caps && is_of_size(fault))
     };
     request_budget.read(size, attempt).await
 }

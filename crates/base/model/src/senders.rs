@@ -23,13 +23,14 @@ pub const ASSUMED_LABEL: &str = "__assumed__";
 pub const ASSUMED_DURATION: &str = "duration";
 pub const ASSUMED_RATE: &str = "rate";
 pub const ASSUMED_CLOCK: &str = "clock";
-const ASSUMPTIONS: [(&str, Mark); 6] = [
+const ASSUMPTIONS: [(&str, Mark); 7] = [
     (ASSUMED_DURATION, Mark::GUESSED_DURATION),
     (ASSUMED_RATE, Mark::ASSUMED_RATE),
     (ASSUMED_CLOCK, Mark::ASSUMED_CLOCK),
     (Mark::V8_CLOCK.id, Mark::V8_CLOCK),
     (Mark::JDK_SAMPLER.id, Mark::JDK_SAMPLER),
     (Mark::CUT_STACKS.id, Mark::CUT_STACKS),
+    (Mark::REDUCED_PROFILES.id, Mark::REDUCED_PROFILES),
 ];
 
 /// A profile stands for at most an hour, with some delay, because a query looks only that far before its range.
@@ -386,7 +387,7 @@ impl MarkFinder {
         let Some(assumed) = labels.get(ASSUMED_LABEL) else { return marks };
         // The value of a gauge depends on no time.
         let is_gauge = self.meaning_of(labels).is_some_and(|it| it.kind == QuantityKind::Level);
-        let applies = |mark: &Mark| !is_gauge || *mark == Mark::CUT_STACKS;
+        let applies = |mark: &Mark| !is_gauge || [Mark::CUT_STACKS, Mark::REDUCED_PROFILES].contains(mark);
         marks | assumed.split(',').filter_map(mark_of_assumption).filter(applies).collect::<Marks>()
     }
 

@@ -81,7 +81,7 @@ fn pairs(texts: Vec<String>) -> impl Iterator<Item = (String, String)> {
 pub(crate) fn result_to_wire(
     UploadResult { report, left_out, fault, is_degraded }: UploadResult,
 ) -> wire::UploadResult {
-    let LeftOut { dropped, repairs, by_rules, cut_labels, dropped_labels, undivided, .. } = &left_out;
+    let LeftOut { dropped, repairs, by_rules, cut_labels, dropped_labels, undivided, reduced, .. } = &left_out;
     let received = |sizes: ReceivedSizes| wire::ReceivedSizes {
         compressed_bytes: sizes.compressed_bytes,
         inflated_bytes: sizes.inflated_bytes,
@@ -125,6 +125,7 @@ pub(crate) fn result_to_wire(
             cut_labels: *cut_labels,
             dropped_labels: dropped_labels.names().to_vec(),
             undivided: *undivided,
+            reduced: *reduced,
         }),
     }
 }
@@ -159,6 +160,7 @@ pub(crate) fn result_from_wire(result: wire::UploadResult) -> UploadResult {
         cut_labels: one.cut_labels,
         dropped_labels: DroppedLabels::of(&one.dropped_labels),
         undivided: one.undivided,
+        reduced: one.reduced,
         ..LeftOut::default()
     };
     let report = ProfileReport {
@@ -235,6 +237,7 @@ mod tests {
             cut_labels: 9,
             dropped_labels: DroppedLabels::of(&["id".to_owned()]),
             undivided: 10,
+            reduced: 11,
             ..LeftOut::default()
         };
         for result in [UploadResult { report, left_out, fault: None, is_degraded: true }, UploadResult::default()] {

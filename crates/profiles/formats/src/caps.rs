@@ -1,17 +1,23 @@
 //! Limits for decoding an upload.
 
 use flamestore_model::{Fault, FaultId};
+use flamestore_pprof::{Profile, decode_within};
+
+/// The most samples of a profile that is read and then made to fit, unless its tenant may store more.
+pub const MAX_READ_SAMPLES: usize = 500_000;
+/// The columns of an oversized pprof may take so many times `max_profile_bytes`, as those of any other can.
+const COLUMN_BYTES_PER_BYTE: usize = 16;
 
 /// Limits of the decoders. A decoder needs at most sixteen times the size of the body or of `max_inflated_bytes`,
 /// whichever is larger.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct DecodeLimits {
-    /// Maximum size of an inflated body or form part in bytes, for all formats except pprof.
+    /// Maximum size of an inflated body, form part or converted pprof in bytes.
     pub max_inflated_bytes: usize,
-    /// Maximum size of a pprof in bytes, for uploaded and converted ones: `max_profile_size_bytes`. 0: no separate
-    /// limit.
+    /// The size to which an ingester reduces a pprof: `max_profile_size_bytes`. Decoders accept larger ones, but their tables
+    /// of stacks are limited in proportion to it. 0: no separate limit.
     pub max_profile_bytes: usize,
-    /// Maximum number of samples of a converted pprof: `max_profile_stacktrace_samples`. 0: no separate limit.
+    /// Maximum number of samples of a converted pprof, before it is reduced. 0: no separate limit.
     pub max_samples: usize,
     /// Maximum stack depth of a converted pprof in frames: `max_profile_stacktrace_depth`. Deeper stacks keep their
     /// leaf and their root side. 0: no separate limit.
@@ -30,12 +36,23 @@ impl Default for DecodeLimits {
         DecodeLimits {
             max_inflated_bytes: 64 << 20,
             max_profile_bytes: 4 << 20,
-            max_samples: 16_000,
+            max_samples: MAX_READ_SAMPLES,
             max_depth: 1_000,
             max_symbol_bytes: 65_535,
             max_thread_pools: 0,
             has_details: false,
         }
+    }
+}
+
+impl DecodeLimits {
+    /// Decodes an uploaded pprof. The errors are those of [`decode_within`].
+    pub fn decode_pprof(&self, file: &[u8]) -> Result<Profile, Fault> {
+        decode_within(file, self.max_inflated_bytes, self.max_column_bytes())
+    }
+
+    pub(crate) fn max_column_bytes(&self) -> usize {
+        or_unlimited(self.max_profile_bytes).saturating_mul(COLUMN_BYTES_PER_BYTE)
     }
 }
 
@@ -66,8 +83,8 @@ impl<'a, T> TruncatedStack<'a, T> {
     }
 }
 
-/// The error for a pprof that would exceed [`DecodeLimits::max_profile_bytes`].
-pub fn profile_too_large(caps: &DecodeLimits) -> Fault {
+/// The error for a profile that is too large to be read and reduced.
+pub(crate) fn profile_too_large(caps: &DecodeLimits) -> Fault {
     let limit = format_args!("{} bytes", caps.max_profile_bytes);
-    Fault::over(FaultId::ProfileTooLarge, "the profile would be larger than allowed", limit)
+    Fault::over(FaultId::ProfileTooLarge, "the profile would be many times larger than allowed", limit)
 }

@@ -3,7 +3,8 @@
 //! An upload is a form. Its part `event` has the time, the tags and the counts of requests. The other parts are compressed pprofs,
 //! a flight recording, and files that are no profiles.
 
-mod fit;
+mod dotnet;
+mod kinds;
 mod pprof;
 mod tags;
 #[cfg(test)]
@@ -11,14 +12,13 @@ mod tests;
 
 use std::collections::BTreeMap;
 
-use bytes::Bytes;
 use flamestore_model::senders::{DATADOG_SCOPE_PREFIX, DATADOG_SPY, SCOPE};
 use flamestore_model::{Fault, requests, time_text};
-use flamestore_pprof::{Spy, encode_requests};
+use flamestore_pprof::encode_requests;
 use serde::Deserialize;
 
 use crate::ingest::{IngestRequest, Upload, without_content_encoding};
-use crate::ingested::{Identity, Ingested, RawProfile};
+use crate::ingested::Ingested;
 use crate::multipart::{self, Part};
 use crate::{inflate, jfr};
 pub(crate) use pprof::{is_datadog_pprof, read_file};
@@ -26,7 +26,6 @@ pub use tags::AgentTags;
 
 const VERSION: &str = "4";
 const MAX_EVENT_BYTES: usize = 4 << 20;
-const LZ4_MAGIC: &[u8] = b"\x04\x22\x4d\x18";
 
 #[derive(Deserialize)]
 struct Event {
@@ -93,7 +92,7 @@ pub fn read(request: &IngestRequest<'_>, agent_tags: &AgentTags) -> Result<Inges
     let mut out = Ingested::default();
     let mut bytes_left = max_bytes;
     for part in parts.iter().filter(|part| is_profile(&part.name)) {
-        let file = inflated(part, bytes_left)?;
+        let file = inflate::inflated(&part.body, bytes_left, &format!("the part {:.100}", part.name))?;
         bytes_left = bytes_left.saturating_sub(file.len());
         if file.starts_with(&jfr::MAGIC) {
             jfr::read(&upload, "", &file, &mut out)?;
@@ -102,21 +101,13 @@ pub fn read(request: &IngestRequest<'_>, agent_tags: &AgentTags) -> Result<Inges
             pprof::read_part(&upload, &part.name, profile, &mut out)?;
         }
     }
-    push_requests(&upload, None, upload.duration_nanos, &event.endpoint_counts.unwrap_or_default(), &mut out)?;
+    push_requests(&upload, None, upload.duration_nanos, &event.endpoint_counts.unwrap_or_default(), &mut out);
     Ok(out)
 }
 
 /// The other parts have metrics, traces and the paths of libraries.
 fn is_profile(part_name: &str) -> bool {
     part_name == "main" || part_name.ends_with(".pprof") || part_name.ends_with(".jfr")
-}
-
-fn inflated(part: &Part, max_bytes: usize) -> Result<Bytes, Fault> {
-    let what = format!("the part {:.100}", part.name);
-    if part.body.starts_with(LZ4_MAGIC) {
-        return Err(Fault::unprocessable(format!("{what} is compressed with LZ4: upgrade the profiler")));
-    }
-    inflate::inflated(&part.body, max_bytes, &what)
 }
 
 fn scope_of(family: &str) -> String {
@@ -135,30 +126,11 @@ pub(crate) fn push_requests(
     duration_nanos: i64,
     by_endpoint: &BTreeMap<String, i64>,
     out: &mut Ingested,
-) -> Result<(), Fault> {
+) {
     if by_endpoint.is_empty() {
-        return Ok(());
+        return;
     }
     let mut labels = upload.labels_with_service(requests::NAME, &upload.name.app);
     labels.extend(scope);
-    push(upload, labels, encode_requests(upload.from_nanos, duration_nanos, by_endpoint), out)
-}
-
-/// Adds a converted profile, within the limits of the tenant. A retry converts to the same bytes, and so gets the same id.
-pub(crate) fn push(
-    upload: &Upload<'_>,
-    labels: Vec<(String, String)>,
-    pprof: Vec<u8>,
-    out: &mut Ingested,
-) -> Result<(), Fault> {
-    let (pprof, decoded) = fit::to_limits(pprof, &upload.caps, &mut out.notes)?;
-    out.profiles.push(RawProfile {
-        labels: labels.into(),
-        pprof: pprof.into(),
-        spy: Spy::Other,
-        arrival: upload.arrival(),
-        decoded: decoded.map(Box::new),
-        identity: Identity::Clock,
-    });
-    Ok(())
+    out.push_timed(labels, encode_requests(upload.from_nanos, duration_nanos, by_endpoint), upload.arrival());
 }

@@ -199,7 +199,7 @@ fn head(bytes: &[u8]) -> Bytes {
 /// Some files are compressed twice.
 fn inflated(bytes: &[u8]) -> Box<dyn Read + '_> {
     match (is_gzip(bytes), inflate::is_gzip_twice(bytes)) {
-        (false, _) => inflate::without_zstd(bytes).unwrap_or_else(|_| Box::new(bytes)),
+        (false, _) => inflate::without_zstd_or_lz4(bytes).unwrap_or_else(|_| Box::new(bytes)),
         (true, false) => Box::new(MultiGzDecoder::new(bytes)),
         (true, true) => Box::new(MultiGzDecoder::new(MultiGzDecoder::new(bytes))),
     }

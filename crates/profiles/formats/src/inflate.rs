@@ -1,4 +1,6 @@
-//! Inflates gzip and zstd up to a size limit.
+//! Inflates gzip, zstd and LZ4 up to a size limit.
+
+mod lz4_frames;
 
 use std::io::{self, BufRead, Read};
 
@@ -7,12 +9,19 @@ pub(crate) use flamestore_codec::gzip::is_gzip;
 use flamestore_codec::gzip::{self, InflateError, InflateOptions, read_bounded};
 use flamestore_model::{Fault, FaultId};
 
-/// Returns the bytes, inflated if they are gzip or zstd. Error messages contain `what`.
+use lz4_frames::Lz4Frames;
+pub(crate) use lz4_frames::is_lz4;
+
+/// Returns the bytes, inflated if they are gzip, zstd or LZ4. Error messages contain `what`.
 ///
-/// Errors: `Unprocessable` if the gzip file is damaged or truncated, `TooLarge` if the result exceeds `cap` bytes.
+/// Errors: `Unprocessable` if the file is damaged or truncated, `TooLarge` if the result exceeds `cap` bytes.
 pub(crate) fn inflated(bytes: &Bytes, cap: usize, what: &str) -> Result<Bytes, Fault> {
     if is_zstd(bytes) {
         return unzstd(bytes, cap, what);
+    }
+    if is_lz4(bytes) {
+        let content = read_bounded(Lz4Frames::new(&bytes[..]), bytes.len(), 0, cap);
+        return content.map(Bytes::from).map_err(|e| fault(e, cap, what, "LZ4"));
     }
     if !is_gzip(bytes) {
         return Ok(bytes.clone());
@@ -35,8 +44,11 @@ pub(crate) fn declared_zstd_bytes(bytes: &[u8]) -> usize {
     declared.map_or(bytes.len().saturating_mul(USUAL_RATIO), |size| usize::try_from(size).unwrap_or(usize::MAX))
 }
 
-/// Returns the content of a file that may be compressed with zstd.
-pub fn without_zstd<'a>(mut file: impl BufRead + 'a) -> io::Result<Box<dyn Read + 'a>> {
+/// Returns the content of a file that may be compressed with zstd or LZ4.
+pub fn without_zstd_or_lz4<'a>(mut file: impl BufRead + 'a) -> io::Result<Box<dyn Read + 'a>> {
+    if is_lz4(file.fill_buf()?) {
+        return Ok(Box::new(Lz4Frames::new(file)));
+    }
     Ok(if is_zstd(file.fill_buf()?) { Box::new(zstd_reader(file)?) } else { Box::new(file) })
 }
 
@@ -84,6 +96,25 @@ pub(crate) mod tests {
         let mut out = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::new(6));
         out.write_all(bytes).unwrap();
         out.finish().unwrap().into()
+    }
+
+    pub(crate) fn lz4_frame(bytes: &[u8]) -> Bytes {
+        let mut out = lz4::EncoderBuilder::new().build(Vec::new()).unwrap();
+        out.write_all(bytes).unwrap();
+        let (frame, result) = out.finish();
+        result.unwrap();
+        frame.into()
+    }
+
+    #[test]
+    fn lz4_is_inflated_up_to_the_limit_and_a_cut_frame_is_reported() {
+        let packed: Bytes = [lz4_frame(&[7; 100_000]), lz4_frame(b""), lz4_frame(b"end")].concat().into();
+        assert_eq!(inflated(&packed, 100_003, "x").unwrap(), [&[7; 100_000][..], b"end"].concat());
+        assert_eq!(inflated(&packed, 100_002, "x").unwrap_err().kind, Kind::TooLarge);
+        let whole = lz4_frame(b"packed");
+        for len in 4..whole.len() {
+            assert_eq!(inflated(&whole.slice(..len), 100, "x").unwrap_err().kind, Kind::Unprocessable, "{len}");
+        }
     }
 
     #[test]

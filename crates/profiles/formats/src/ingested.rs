@@ -95,8 +95,8 @@ pub struct Notes {
     pub events_unreadable: u64,
     /// Events and samples that have a stack, but no profile type, by their name.
     pub events_ignored: BTreeMap<String, u64>,
-    /// Spans whose samples were stored without their id, to stay within the limit of samples.
-    pub span_ids_dropped: u64,
+    /// Samples of a gauge that are the difference of two snapshots.
+    pub gauge_changes: u64,
     /// Attributes that cannot become labels (lists, maps, floats, bytes).
     pub attributes_dropped: u64,
     /// Frames without a closing event. They are treated as if they end with the profile.
@@ -162,7 +162,7 @@ impl Notes {
             samples_lost,
             events_unreadable,
             events_ignored,
-            span_ids_dropped,
+            gauge_changes,
             attributes_dropped,
             frames_without_end,
             labels_ignored,
@@ -181,7 +181,7 @@ impl Notes {
         self.samples_lost += samples_lost;
         self.events_unreadable += events_unreadable;
         events_ignored.iter().for_each(|(name, count)| self.ignore_events(name, *count));
-        self.span_ids_dropped += span_ids_dropped;
+        self.gauge_changes += gauge_changes;
         self.attributes_dropped += attributes_dropped;
         self.frames_without_end += frames_without_end;
         self.labels_ignored += labels_ignored;
@@ -207,7 +207,7 @@ impl fmt::Display for Notes {
             (self.samples_lost, "samples that the profiler says it lost"),
             (self.events_unreadable, "events that cannot be read"),
             (self.events_ignored.values().sum(), ignored.as_str()),
-            (self.span_ids_dropped, "ids of spans, which would exceed the limit of samples"),
+            (self.gauge_changes, "changes of the live heap, which a file fetched with ?seconds has in its place"),
             (self.attributes_dropped, "attributes that cannot be labels"),
             (self.frames_without_end, "ends of frames, taken to be the end of the profile"),
             (self.labels_ignored, "texts in the name that are no labels: write name=app{key=value}"),
@@ -231,6 +231,18 @@ pub struct Ingested {
 }
 
 impl Ingested {
+    /// Adds a converted profile that has its own time. A retry converts to the same bytes, and so gets the same id.
+    pub(crate) fn push_timed(&mut self, labels: Vec<(String, String)>, pprof: Vec<u8>, arrival: Arrival) {
+        self.profiles.push(RawProfile {
+            labels: labels.into(),
+            pprof: pprof.into(),
+            spy: Spy::Other,
+            arrival,
+            decoded: None,
+            identity: Identity::Clock,
+        });
+    }
+
     /// Returns its heap memory in bytes.
     pub fn held_bytes(&self) -> usize {
         let of_pair = |(name, value): &(String, String)| size_of::<(String, String)>() + name.len() + value.len();

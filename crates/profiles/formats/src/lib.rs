@@ -45,7 +45,7 @@ pub use arrival::{Arrival, TimeRepair};
 pub use assumed::Assumed;
 pub use caps::DecodeLimits;
 pub use detect::Format;
-pub use inflate::without_zstd;
+pub use inflate::without_zstd_or_lz4;
 pub use ingest::IngestRequest;
 pub use ingest_params::IngestParams;
 pub use ingested::{Identity, Ingested, Notes, RawProfile};

@@ -27,6 +27,9 @@ pub use signal::check_json;
 /// Maximum number of attributes of a resource and of a scope. They become labels, and a series may only have a few
 /// dozen.
 const MAX_ORIGIN_ATTRIBUTES: usize = 1 << 12;
+/// Further rejected profiles of a request count for the last entry.
+const MAX_REJECTIONS: usize = 256;
+
 const SERVICE_NAME: &[u8] = b"service.name";
 const EXECUTABLE_NAME: &[u8] = b"process.executable.name";
 
@@ -38,8 +41,17 @@ pub struct Export {
     pub refused: u64,
     /// The error of the first rejected profile.
     pub first_fault: Option<Fault>,
-    /// Whether a profile was rejected because of its size and would be accepted with a higher limit.
-    pub is_over_size: bool,
+    /// The rejected profiles, in their order.
+    pub rejections: Vec<Rejection>,
+}
+
+/// Consecutive profiles of one scope that were rejected with the same error id.
+#[derive(Debug)]
+pub struct Rejection {
+    /// Those of the resource and the scope, and the service.
+    pub labels: Vec<(String, String)>,
+    pub fault: Fault,
+    pub profiles: u64,
 }
 
 /// The message version that a sender declares. It determines how the messages are decoded.
@@ -127,6 +139,7 @@ impl Reader<'_> {
     ) -> Result<(), Fault> {
         let of_scope = attributes(message, 3, dictionary)?;
         let origin = self.origin(of_resource, &of_scope)?;
+        let mut last_id = None;
         for message in messages(message, 2) {
             let own_tables = match self.revision {
                 Revision::V1_5 => Some(Dictionary::read(&[message], self.revision)?),
@@ -137,12 +150,28 @@ impl Reader<'_> {
                 // The budget applies to the whole request, so the remaining profiles would exceed it, too.
                 Err(fault) if fault.kind == Kind::TooLarge => return Err(fault),
                 Err(fault) => {
+                    self.reject(&origin, &fault, last_id.replace(fault.id) == Some(fault.id))?;
                     self.export.refused += 1;
-                    self.export.is_over_size |= fault.id == FaultId::ProfileTooLarge;
                     self.export.first_fault.get_or_insert(fault);
                 }
             }
         }
+        Ok(())
+    }
+
+    fn reject(&mut self, origin: &Origin<'_>, fault: &Fault, is_like_last: bool) -> Result<(), Fault> {
+        let is_full = self.export.rejections.len() == MAX_REJECTIONS;
+        if let Some(last) = self.export.rejections.last_mut()
+            && (is_like_last || is_full)
+        {
+            last.profiles += 1;
+            return Ok(());
+        }
+        let mut labels = origin.labels.clone();
+        let service = origin.service.as_deref().unwrap_or(&origin.fallback_service);
+        labels.push((names::SERVICE_NAME.to_owned(), service.to_owned()));
+        self.spend(text_bytes(&labels))?;
+        self.export.rejections.push(Rejection { labels, fault: fault.again(), profiles: 1 });
         Ok(())
     }
 

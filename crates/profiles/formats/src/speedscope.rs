@@ -16,7 +16,7 @@ use crate::folded::Fraction;
 use crate::ingest::{Lasted, Upload};
 use crate::ingested::{Ingested, Notes};
 use crate::speedscope::file::{EventKind, File, Frame, Profile};
-use crate::stacks::{NodeId, StackFrame, Stacks, is_over_limit};
+use crate::stacks::{NodeId, StackFrame, Stacks};
 use crate::suffix::{self, Clock, TreeType};
 
 /// The required part of the URL in `$schema`. Some programs write different prefixes and suffixes.
@@ -26,7 +26,6 @@ const SCHEMA: &str = "speedscope.app/file-format-schema.json";
 const WALL_EXPORTERS: [&str; 3] = ["Excimer", "pyinstrument", "rbspy"];
 
 /// Reads a file. Its profiles are threads, so those of one type are stored as one profile, which counts as one instance.
-/// If that would exceed the limits of a profile, each thread is stored alone.
 ///
 /// Errors: `Unprocessable` if the file is not valid speedscope or is inconsistent.
 pub(crate) fn read(upload: &Upload<'_>, body: &[u8], out: &mut Ingested) -> Result<(), Fault> {
@@ -42,27 +41,17 @@ pub(crate) fn read(upload: &Upload<'_>, body: &[u8], out: &mut Ingested) -> Resu
     // Profiles with one name must be adjacent to become one thread.
     let mut order: Vec<usize> = (0..file.profiles.len()).collect();
     order.sort_by_key(|index| file.profiles[*index].name.as_deref());
-    let mut converted = convert(upload, &file, &order, Threads::Together);
-    if order.len() > 1 && converted.as_ref().is_err_and(is_over_limit) {
-        converted = convert(upload, &file, &order, Threads::Apart);
-    }
-    let Ingested { profiles, notes, assumed } = converted?;
+    let Ingested { profiles, notes, assumed } = convert(upload, &file, &order)?;
     out.assumed.include(assumed);
     out.profiles.extend(profiles);
     out.notes.add(&notes);
     Ok(())
 }
 
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Threads {
-    Together,
-    Apart,
-}
-
 /// Converts the profiles of a file in the order of these indexes.
-fn convert(upload: &Upload<'_>, file: &File<'_>, order: &[usize], threads: Threads) -> Result<Ingested, Fault> {
+fn convert(upload: &Upload<'_>, file: &File<'_>, order: &[usize]) -> Result<Ingested, Fault> {
     let mut out = Ingested::default();
-    let mut merged: BTreeMap<Key<'_>, (&str, TreeType, Stacks)> = BTreeMap::new();
+    let mut merged: BTreeMap<[&str; 3], (&str, TreeType, Stacks)> = BTreeMap::new();
     let exporter = file.exporter.as_deref().unwrap_or_default();
     let clock = clock_of(exporter, &file.shared.frames);
     // Beside bytes, as in the files of memray, counts are allocations.
@@ -96,10 +85,7 @@ fn convert(upload: &Upload<'_>, file: &File<'_>, order: &[usize], threads: Threa
             assumed.include(upload.assumed_for_counts(tree_type));
         }
         let thread = profile.name.as_deref().unwrap_or_default();
-        let key = Key {
-            thread: (threads == Threads::Apart).then_some(thread),
-            profile_type: [tree_type.name, tree_type.sample_type, tree_type.sample_unit],
-        };
+        let key = [tree_type.name, tree_type.sample_type, tree_type.sample_unit];
         let (.., stacks) = merged.entry(key).or_insert_with(|| (service, tree_type, Stacks::new(&upload.caps, 1)));
         let before = stacks.bytes();
         stacks.start_thread(thread);
@@ -148,13 +134,6 @@ fn unit_of_rbspy(profile: &Profile<'_>, declared: Unit) -> Result<Unit, Fault> {
         ));
     }
     Ok(if profile.weights.iter().all(|weight| weight.0 == 1.0) { Unit::None } else { declared })
-}
-
-/// The key by which profiles are merged and sorted.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct Key<'a> {
-    thread: Option<&'a str>,
-    profile_type: [&'static str; 3],
 }
 
 /// The unit of the numbers in a file.
@@ -313,7 +292,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::testing::{duration, folded, ingest_text, sources, sum};
+    use crate::testing::{duration, folded, ingest_text, sources};
 
     /// Reads a file with the frames a, b and c and these profiles. Returns the types with their stacks.
     fn read(app: &str, profiles: &str) -> Result<Vec<String>, Fault> {
@@ -413,24 +392,6 @@ mod tests {
         let file = format!(r#"{{"shared": {{"frames": {frames}}}, "profiles": [{profile}]}}"#);
         let ingested = ingest_text("svc", "speedscope", &file).unwrap();
         assert_eq!(sources(&ingested.profiles[0]), [r"run|C:\a.py|3|", "run|b.py|4|", "x||0|", "y||0|"]);
-    }
-
-    #[test]
-    fn a_file_above_the_limit_of_samples_loses_its_lines_and_then_has_a_profile_for_each_thread() {
-        let read = |count: usize, name: fn(usize) -> usize| {
-            let frame = |n| serde_json::json!({"name": name(n).to_string(), "file": "a.py", "line": n + 1});
-            let thread = |name| {
-                let samples = Vec::from_iter((0..count).map(|n| [n]));
-                serde_json::json!({"type": "sampled", "name": name, "unit": "nanoseconds", "samples": samples, "weights": vec![1; count]})
-            };
-            let frames = Vec::from_iter((0..count).map(frame));
-            let file = serde_json::json!({"shared": {"frames": frames}, "profiles": [thread("a"), thread("b")]});
-            let profiles = ingest_text("svc", "speedscope", &file.to_string()).unwrap().profiles;
-            (Vec::from_iter(profiles.iter().map(sum)), sources(&profiles[0]).remove(0))
-        };
-        assert_eq!(read(8000, |_| 0), (vec![16_000], "0|a.py|1|".to_owned()));
-        assert_eq!(read(8001, |_| 0), (vec![16_002], "0|a.py|0|".to_owned()));
-        assert_eq!(read(8001, |n| n), (vec![8001, 8001], "0|a.py|1|".to_owned()));
     }
 
     #[test]

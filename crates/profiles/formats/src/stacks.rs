@@ -14,7 +14,7 @@ use hashbrown::hash_table::{Entry, HashTable};
 
 use crate::caps::{DecodeLimits, or_unlimited};
 pub(crate) use crate::stacks::idle::is_idle_task;
-pub(crate) use crate::stacks::pprof::{PprofHead, is_over_limit};
+pub(crate) use crate::stacks::pprof::PprofHead;
 
 /// Approximate memory of a path without its text.
 const PATH_BYTES: usize = 32;
@@ -66,8 +66,11 @@ struct Node {
     value: i64,
 }
 
-/// Values by stack. Each frame is stored once, and each distinct prefix has one node. Both stop growing at
-/// [`DecodeLimits::max_profile_bytes`], because the pprof would be at least that large.
+/// There may be one distinct frame for so many bytes of [`DecodeLimits::max_profile_bytes`].
+const BYTES_PER_FRAME: usize = 8;
+
+/// Values by stack. Each frame is stored once, and each distinct prefix has one node. Their numbers are limited by
+/// [`DecodeLimits::max_profile_bytes`], and their names by [`DecodeLimits::max_inflated_bytes`].
 pub(crate) struct Stacks {
     text: Vec<u8>,
     /// The end of each name in `text`. A name starts at the end of the previous one.
@@ -84,6 +87,7 @@ pub(crate) struct Stacks {
     hasher: foldhash::fast::FixedState,
     max_depth: usize,
     max_bytes: usize,
+    max_text_bytes: usize,
     is_full: bool,
     /// The value of one sample.
     factor: i64,
@@ -105,6 +109,7 @@ impl Stacks {
             hasher: foldhash::fast::FixedState::default(),
             max_depth: or_unlimited(caps.max_depth),
             max_bytes: or_unlimited(caps.max_profile_bytes).min(u32::MAX as usize - 1),
+            max_text_bytes: caps.max_inflated_bytes.min(u32::MAX as usize),
             is_full: false,
             factor,
         }
@@ -211,7 +216,7 @@ impl Stacks {
         }
     }
 
-    /// Returns the index of a frame, or `None` if the size limit for names is reached.
+    /// Returns the index of a frame, or `None` if a limit for frames is reached.
     fn frame(&mut self, StackFrame { name, source }: StackFrame<'_>) -> Option<u32> {
         let Stacks { hasher, text, ends, sources, .. } = self;
         let hash = |name: &[u8], source: Source| {
@@ -224,7 +229,9 @@ impl Stacks {
         );
         match found {
             Entry::Occupied(known) => Some(*known.get()),
-            Entry::Vacant(_) if text.len() + name.len() > self.max_bytes => {
+            Entry::Vacant(_)
+                if text.len() + name.len() > self.max_text_bytes || ends.len() >= self.max_bytes / BYTES_PER_FRAME =>
+            {
                 self.is_full = true;
                 None
             }

@@ -20,6 +20,8 @@ pub struct LeftOut {
     pub dropped_labels: DroppedLabels,
     /// Number of long profiles that are stored whole, so that ranges after their first hour lack them.
     pub undivided: u64,
+    /// Number of oversized profiles that have lost details to fit.
+    pub reduced: u64,
     /// Number of refused profiles, if others were stored.
     pub refused: u64,
     /// The reason for the first refused profile.
@@ -35,6 +37,7 @@ impl LeftOut {
         self.cut_labels += other.cut_labels;
         self.dropped_labels.insert_all(other.dropped_labels.names());
         self.undivided += other.undivided;
+        self.reduced += other.reduced;
         self.refuse(other.refused, &other.refusal);
     }
 
@@ -72,6 +75,10 @@ impl fmt::Display for LeftOut {
             0 => String::new(),
             profiles => format!("the length of {profiles} long profiles (all their work counts within 62 minutes)"),
         };
+        let reduced = match self.reduced {
+            0 => String::new(),
+            profiles => format!("details of {profiles} oversized profiles (their totals are exact)"),
+        };
         let parts = [
             self.notes.to_string(),
             dropped,
@@ -80,6 +87,7 @@ impl fmt::Display for LeftOut {
             cut_labels,
             dropped_labels,
             undivided,
+            reduced,
             refused,
         ];
         let parts: Vec<String> = parts.into_iter().filter(|part| !part.is_empty()).collect();

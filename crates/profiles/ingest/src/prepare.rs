@@ -5,14 +5,14 @@ use std::sync::Arc;
 use bytes::Bytes;
 use flamestore_clock::{Clock, Rng};
 use flamestore_contract::PushedProfile;
-use flamestore_formats::Arrival;
+use flamestore_formats::{Arrival, DecodeLimits};
 use flamestore_limits::{HumanDuration, Limits};
 use flamestore_memory::{DecodeReservation, ReadAttempt, RequestBudget, UploadSize};
 use flamestore_model::labels::names;
 use flamestore_model::{Discard, Fault, FaultId};
 use flamestore_pprof::{
-    Dropped, NormalizeOptions, Normalized, Profile, ProfileLimits, Repairs, Spy, check, declared_bytes, decode,
-    normalize, repair, with_duration,
+    Dropped, FitLimits, NormalizeOptions, Normalized, Profile, ProfileLimits, Repairs, Spy, check, declared_bytes,
+    decode, fit, normalize, repair, with_duration,
 };
 
 use crate::labels::SeriesLabels;
@@ -20,7 +20,7 @@ use crate::left_out::LeftOut;
 use crate::long::{Division, is_long};
 use crate::report::ProfileReport;
 use crate::sampling::{self, Verdict};
-use crate::size::{DECODED, max_inflated};
+use crate::size::{DECODED, decode_limits, fit_limits};
 use crate::split::{Rules, SplitOutcome};
 use crate::upload::{Upload, UploadLabels};
 use crate::{annotations, split, stripped};
@@ -30,6 +30,8 @@ const OTHER_SPIES: [&str; 8] =
     ["dotnetspy", "grafana-agent.java", "javaspy", "nodespy", "phpspy", "pyroscope-rs", "pyspy", "rbspy"];
 /// Memory for normalising a profile, as a multiple of the memory of the decoded profile.
 const NORMALIZED: usize = 2;
+/// Further memory for each sample of an oversized profile, which can have a set of labels of its own.
+const FITTED_SAMPLE_BYTES: usize = 512;
 /// Estimated memory of a series during a push.
 const SERIES_BYTES: usize = 256;
 
@@ -106,6 +108,7 @@ impl Preparer<'_> {
             repairs,
             by_rules: split.dropped_samples,
             cut_labels: split.cut_labels,
+            reduced: u64::from(split.is_reduced),
             dropped_labels: split.dropped_labels,
             ..LeftOut::default()
         };
@@ -165,13 +168,14 @@ impl Preparer<'_> {
     }
 
     /// Decodes a pprof within the request's budget. Returns the profile, the decoding time and the reservation.
-    async fn decode(&self, raw: Bytes) -> Result<(Profile, Option<u64>, DecodeReservation), Fault> {
-        let max_bytes = max_inflated(self.limits);
+    pub(crate) async fn decode(&self, raw: Bytes) -> Result<(Profile, Option<u64>, DecodeReservation), Fault> {
+        let caps = decode_limits(self.limits);
+        let max_bytes = caps.max_inflated_bytes;
         let size = UploadSize { bytes: declared_bytes(&raw), max_bytes, memory_per_byte: DECODED };
         let clock = self.clock.clone();
         let read = move |cap| {
             let started_nanos = clock.monotonic_nanos();
-            let decoded = decode(&raw, cap).map(|profile| {
+            let decoded = DecodeLimits { max_inflated_bytes: cap, ..caps }.decode_pprof(&raw).map(|profile| {
                 let nanos = clock.monotonic_nanos().saturating_sub(started_nanos);
                 let held = profile.held_bytes();
                 ((profile, Some(nanos)), held)
@@ -211,7 +215,10 @@ impl NormalizeInput {
         self,
         request_budget: &RequestBudget,
     ) -> Result<(NormalizeOutput, DecodeReservation), Fault> {
-        let bytes = self.profile.held_bytes().saturating_mul(NORMALIZED);
+        let mut bytes = self.profile.held_bytes().saturating_mul(NORMALIZED);
+        if exceeds(&self.profile, self.profile.text.len(), fit_limits(&self.limits)) {
+            bytes += self.profile.samples.len() * FITTED_SAMPLE_BYTES;
+        }
         request_budget
             .work(bytes, || {
                 let output = self.normalize();
@@ -235,10 +242,12 @@ impl NormalizeInput {
             keeps_stacks,
             is_imported,
         } = self;
+        let max_stored = fit_limits(&limits);
+        let sent_bytes = profile.text.len();
         let mut options = NormalizeOptions {
             max_depth: clamp_to_u32(limits.max_profile_stacktrace_depth),
             max_symbol_bytes: clamp_to_u32(limits.max_profile_symbol_value_length),
-            max_inflated_bytes: clamp_to_u32(max_inflated(&limits) as u64),
+            max_inflated_bytes: clamp_to_u32(max_stored.max_bytes.max(sent_bytes) as u64),
             go: !is_imported && is_go(&profile, &labels),
             spy,
         };
@@ -266,11 +275,14 @@ impl NormalizeInput {
         if normalized.groups.is_empty() {
             return NormalizeOutput { dropped, repairs, stored: Ok(None) };
         }
-        let stored = match keeps_stacks {
-            true => Ok(ProfileToStore { raw, options, normalized }),
-            false => ProfileToStore::stripped(&normalized, options),
+        let stored = match exceeds(&normalized.profile, sent_bytes, max_stored) {
+            true => ProfileToStore::fitted(&normalized, max_stored),
+            false => Ok(ProfileToStore { raw, options, normalized }),
         };
         let stored = stored.and_then(|mut stored| {
+            if !keeps_stacks {
+                stored = ProfileToStore::stripped(&stored.normalized, stored.options)?;
+            }
             split::remove_overridden(&mut stored.normalized, &labels, &limits);
             let rules = if is_imported { Rules::AlreadyApplied } else { Rules::Apply };
             let split = split::into_series(&stored.normalized, &labels, &limits, rules)?;
@@ -288,6 +300,18 @@ struct ProfileToStore {
 }
 
 impl ProfileToStore {
+    /// The log gets the reduced file, so a replay depends neither on the limits nor on the rules of reducing.
+    fn fitted(whole: &Normalized, limits: FitLimits) -> Result<Self, Fault> {
+        let raw = Bytes::from(fit(whole, limits)?);
+        // The whole profile has had all repairs and cuts.
+        let options = NormalizeOptions {
+            max_inflated_bytes: clamp_to_u32(limits.max_bytes as u64),
+            ..NormalizeOptions::default()
+        };
+        let normalized = normalize(decode(&raw, 0)?, &options);
+        Ok(ProfileToStore { raw, options, normalized })
+    }
+
     fn stripped(whole: &Normalized, options: NormalizeOptions) -> Result<Self, Fault> {
         let raw = Bytes::from(stripped::strip(whole));
         let options = stripped::options(options);
@@ -305,6 +329,10 @@ pub(crate) struct PreparedProfile {
     /// The inflated size of all parts, if the profile was divided.
     pub(crate) divided_bytes: Option<usize>,
     pub(crate) left_out: LeftOut,
+}
+
+fn exceeds(profile: &Profile, file_bytes: usize, limits: FitLimits) -> bool {
+    profile.samples.len() > limits.max_samples || file_bytes > limits.max_bytes
 }
 
 fn held_bytes(part: &PushedProfile) -> usize {
@@ -328,7 +356,7 @@ fn is_go(profile: &Profile, labels: &SeriesLabels) -> bool {
 
 fn caps(limits: &Limits, spy: Spy) -> ProfileLimits {
     ProfileLimits {
-        max_samples: limits.max_profile_stacktrace_samples as usize,
+        max_samples: decode_limits(limits).max_samples,
         max_sample_labels: limits.max_profile_stacktrace_sample_labels as usize,
         spy,
     }

@@ -10,6 +10,7 @@ use flamestore_model::{Fault, Label, Labels, LabelsBuilder, StoredSeries, droppe
 use flamestore_pprof::{Normalized, Profile, StrRef};
 
 use crate::labels::{self, SeriesLabels};
+use crate::losses::Losses;
 use crate::surplus::{drop_sample_labels, drop_surplus, max_labels};
 
 /// The result of [`into_series`].
@@ -25,6 +26,8 @@ pub struct SplitOutcome {
     pub dropped_labels: DroppedLabels,
     /// Labels of a pod were dropped, because a series had too many.
     pub has_lost_labels: bool,
+    /// The profile was made to fit, here or by its sender.
+    pub is_reduced: bool,
 }
 
 /// Whether the tenant's relabeling rules change a profile.
@@ -41,7 +44,8 @@ pub(crate) fn remove_overridden(normalized: &mut Normalized, series: &SeriesLabe
         if is_renamed { series.get(&name.replace('.', "_")).is_some() } else { series.get(name).is_some() }
     };
     for group in &mut normalized.groups {
-        group.labels.retain(|(name, _)| !is_overridden(normalized.profile.str(*name)));
+        let profile = &normalized.profile;
+        group.labels.retain(|label| !is_overridden(profile.str(label.0)) || Losses::is_record(profile, label));
     }
 }
 
@@ -73,7 +77,9 @@ pub fn into_series(
     };
     let mut derived = DerivedLabels::default();
     for (group, samples) in (0u32..).zip(&normalized.groups) {
-        let (pairs, surplus) = samples.labels.split_at(samples.labels.len().min(max_sample_labels));
+        let (losses, pairs) = Losses::among(profile, &samples.labels);
+        let lost_earlier = losses.label_names.map(|names| sample_names.stored(names));
+        let (pairs, surplus) = pairs.split_at(pairs.len().min(max_sample_labels));
         let surplus = Vec::from_iter(surplus.iter().map(|(name, _)| sample_names.stored(profile.str(*name))));
         let labels = series.with_promoted(sample_names.labels(profile, pairs));
         let labels = if rules == Rules::Apply { labels::relabelled(labels, limits) } else { Some(labels) };
@@ -86,6 +92,7 @@ pub fn into_series(
         let of_samples = sample_names.names.iter().map(|(_, name)| &**name);
         let mut lost = drop_sample_labels(&mut labels, of_samples, series, limits);
         lost.extend(surplus.iter().map(|name| &**name));
+        lost.extend(lost_earlier.iter().flat_map(|names| names.split(',')));
         for name in &lost {
             out.dropped_labels.insert(name);
         }
@@ -97,6 +104,8 @@ pub fn into_series(
         if !lost.is_empty() {
             dropped::record(&mut labels, lost);
         }
+        losses.mark(&mut labels);
+        out.is_reduced |= losses.is_reduced;
         for (column, labels) in columns.iter().zip(derived.build(profile, &columns, &labels)) {
             out.series.push(StoredSeries { labels, group, column: *column });
         }

@@ -25,6 +25,8 @@ pub const MAX_MAPPINGS: usize = 1 << 16;
 const MAX_RESERVED_FOR_BYTES: usize = 128 << 10;
 /// Minimum size of a function without an id together with its location.
 const MIN_BYTES_WITHOUT_ID: usize = 6;
+/// The most memory that one byte of a file takes in the columns.
+const MAX_COLUMN_BYTES_PER_BYTE: usize = 16;
 
 /// Decodes a pprof file, gzip or plain.
 ///
@@ -34,11 +36,20 @@ const MIN_BYTES_WITHOUT_ID: usize = 6;
 /// locations, functions and mappings that are not in the file do not cause an error; they become [`MISSING`]. If two
 /// objects have the same id, references mean the later one.
 pub fn decode(raw: &[u8], max_inflated: usize) -> Result<Profile, Fault> {
+    decode_within(raw, max_inflated, usize::MAX)
+}
+
+/// Like [`decode`], but also refuses a file whose columns would take more than `max_column_bytes` of memory.
+pub fn decode_within(raw: &[u8], max_inflated: usize, max_column_bytes: usize) -> Result<Profile, Fault> {
     let text = inflate(raw, max_inflated)?;
     let mut scan = Scan::default();
-    scan.profile(&text).map_err(|Broken(why)| {
+    scan.profile(&text, max_column_bytes).map_err(|Broken(why)| {
         Fault::of(FaultId::ProfileNotPprof, format!("the profile is not a pprof message: {why}"))
     })?;
+    if scan.is_full {
+        let limit = format_args!("{max_column_bytes} bytes");
+        return Err(Fault::over(FaultId::ProfileTooLarge, "the decoded profile is larger than allowed", limit));
+    }
     scan.resolve(text)
 }
 
@@ -64,6 +75,8 @@ struct Scan {
     /// Number of values of the first sample. All samples must have the same number.
     values_per_sample: Option<usize>,
     mismatch: Option<ValueCountMismatch>,
+    /// The pass has stopped at the limit of memory.
+    is_full: bool,
 }
 
 /// A sample whose number of values differs from that of the first.
@@ -94,14 +107,19 @@ const fn known(numbers: &[u32]) -> u32 {
 
 /// The first pass. Field numbers are those of `profile.proto`.
 impl Scan {
-    fn profile(&mut self, text: &[u8]) -> Result<(), Broken> {
+    fn profile(&mut self, text: &[u8], max_column_bytes: usize) -> Result<(), Broken> {
         const KNOWN: u32 = known(&[1, 2, 3, 4, 5, 6, 9, 10, 11, 12, 14]);
         self.max_functions_without_id = text.len() / MIN_BYTES_WITHOUT_ID;
         if text.len() <= MAX_RESERVED_FOR_BYTES {
             self.reserve(text.len());
         }
+        let is_large = text.len() > max_column_bytes / MAX_COLUMN_BYTES_PER_BYTE;
         let mut fields = WireReader::new(text);
         while !fields.is_done() {
+            if is_large && self.most_bytes_after(fields.clone())? > max_column_bytes {
+                self.is_full = true;
+                break;
+            }
             match fields.key()? {
                 (2, BYTES) => {
                     let message = fields.message()?;
@@ -132,6 +150,18 @@ impl Scan {
             }
         }
         Ok(())
+    }
+
+    /// Returns the memory that the columns can have after the next field. Only samples and locations contain lists.
+    #[cold]
+    fn most_bytes_after(&self, mut fields: WireReader<'_>) -> Result<usize, Broken> {
+        let next_bytes = match fields.key()? {
+            (2 | 4, BYTES) => fields.message()?.range().1,
+            _ => 0,
+        };
+        let ids = self.locations.held_bytes() + self.functions.held_bytes() + self.mappings.held_bytes();
+        let strings = self.strings.capacity() * size_of::<StrRef>();
+        Ok(self.profile.held_bytes() + ids + strings + next_bytes * MAX_COLUMN_BYTES_PER_BYTE)
     }
 
     /// Makes room for the rows of a typical profile of this size, so that the columns are not copied while they grow.

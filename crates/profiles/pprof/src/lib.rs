@@ -7,7 +7,8 @@
 //! 3. [`repair`] repairs problems in the file that would otherwise make normalising drop or merge samples.
 //! 4. [`normalize`] repairs known defects of certain clients, drops samples without information and groups the others by
 //!    labels. It never fails, and the result depends only on the bytes and the options.
-//! 5. [`encode::PprofWriter`] encodes profiles, for converters and query responses.
+//! 5. [`fit`] reduces a profile that has too many samples or bytes.
+//! 6. [`encode::PprofWriter`] encodes profiles, for converters and query responses.
 
 pub mod profile;
 
@@ -27,10 +28,17 @@ mod repair;
 
 mod requests;
 
-mod shrink;
+mod copy;
+
+pub mod counters;
+
+mod fit;
+
+mod sum;
 
 pub use check::{ProfileLimits, check};
-pub use decode::decode;
+pub use decode::{decode, decode_within};
+pub use fit::{FitLimits, fit};
 pub use inflate::declared_bytes;
 pub use normalize::{GROUP_ORDER, normalize};
 pub use profile::{
@@ -39,4 +47,4 @@ pub use profile::{
 };
 pub use repair::{CUT_FRAME, Repairs, repair, with_duration};
 pub use requests::encode_requests;
-pub use shrink::{Shrunk, shrink};
+pub use sum::sum;

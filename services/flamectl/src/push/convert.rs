@@ -6,7 +6,7 @@ use std::io::Read;
 use bytes::Bytes;
 use flamestore_formats::{Assumed, DecodeLimits, IngestParams, IngestRequest, Notes, PerfParts, ingest};
 use flamestore_model::Fault;
-use flamestore_pprof::{Profile, shrink};
+use flamestore_pprof::{FitLimits, NormalizeOptions, Profile, fit, normalize, repair, sum};
 use flate2::read::MultiGzDecoder;
 
 use super::MAX_FILE_BYTES;
@@ -17,7 +17,7 @@ use crate::times;
 /// So much of `perf script` is decoded at a time.
 const PART_BYTES: usize = 32 << 20;
 /// So many stacks of a profile are kept from one part to the next.
-const MAX_HELD_SAMPLES: usize = 100_000;
+const MAX_HELD: FitLimits = FitLimits { max_samples: 100_000, max_bytes: usize::MAX };
 
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Series {
@@ -30,7 +30,6 @@ pub(super) struct Converted {
     pub(super) profiles: BTreeMap<Series, Profile>,
     pub(super) notes: Notes,
     pub(super) assumed: Assumed,
-    pub(super) is_resampled: bool,
 }
 
 /// The labels that all profiles of a file share, and their duration. That is 0 if they have none.
@@ -72,14 +71,6 @@ impl Converted {
         Ok(converted)
     }
 
-    /// Returns whether a profile exceeds the default limits of a server.
-    pub(super) fn is_large(&self) -> bool {
-        let limits = DecodeLimits::default();
-        self.profiles
-            .values()
-            .any(|it| it.samples.len() > limits.max_samples || it.text.len() > limits.max_profile_bytes)
-    }
-
     fn read(&mut self, request: &Request, body: Bytes, now_nanos: i64) -> Result<(), Failure> {
         let (_, query) = request.path.split_once('?').unwrap_or_default();
         let params = &IngestParams::from_pairs(form_urlencoded::parse(query.as_bytes()));
@@ -98,9 +89,7 @@ impl Converted {
             let sample_types = profile.sample_types.iter().map(|it| profile.str(it.kind).to_owned()).collect();
             let series = Series { labels: raw.labels.to_vec(), sample_types };
             if let Some(earlier) = self.profiles.remove(&series) {
-                let sum = shrink(&[&earlier, &profile], MAX_HELD_SAMPLES);
-                self.is_resampled |= sum.is_resampled;
-                profile = decode(&sum.pprof)?;
+                profile = decode(&fitted(decode(&sum(&[&earlier, &profile]))?, MAX_HELD)?)?;
             }
             self.profiles.insert(series, profile);
         }
@@ -110,6 +99,14 @@ impl Converted {
 
 pub(super) fn decode(pprof: &[u8]) -> Result<Profile, Failure> {
     flamestore_pprof::decode(pprof, MAX_FILE_BYTES as usize).map_err(malformed)
+}
+
+/// Reduces a profile as an ingester would.
+pub(super) fn fitted(mut profile: Profile, limits: FitLimits) -> Result<Vec<u8>, Failure> {
+    if let (_, Some(repaired)) = repair(&mut profile, 0) {
+        profile = decode(&repaired)?;
+    }
+    fit(&normalize(profile, &NormalizeOptions::default()), limits).map_err(malformed)
 }
 
 fn malformed(fault: Fault) -> Failure {

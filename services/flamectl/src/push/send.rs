@@ -1,4 +1,4 @@
-//! Sends a file as it is, or with fewer stacks if it is too large for the server.
+//! Sends a file as it is, or reduced if it is too large for the server to read.
 
 use std::time::Duration;
 
@@ -6,20 +6,19 @@ use bytes::Bytes;
 use flamestore_formats::detect::is_gzip;
 use flamestore_formats::{DecodeLimits, Format};
 use flamestore_model::FaultId;
-use flamestore_pprof::{Profile, shrink};
+use flamestore_pprof::FitLimits;
 use flamestore_proto::push::v1::{PushRequest, RawProfileSeries, RawSample};
 use flamestore_proto::types::v1::LabelPair;
 use indicatif::ProgressBar;
 use prost::Message;
 
-use super::convert::{Converted, decode};
+use super::convert::{Converted, decode, fitted};
 use super::request::Request;
 use crate::client::{Client, Kept, Upload};
 use crate::failure::Failure;
 
-/// A profile with fewer stacks would be of little use, so the refusal of the server stands.
-const MIN_SAMPLES: usize = 100;
-const RESAMPLED: &str = "some of the lightest stacks (the total is exact, and small functions are estimates)";
+/// The limits of a server with default settings.
+const MAX_SENT: FitLimits = FitLimits { max_samples: 16_000, max_bytes: 4 << 20 };
 
 pub(super) struct Sender<'a> {
     pub(super) client: &'a Client,
@@ -30,23 +29,16 @@ pub(super) struct Sender<'a> {
 
 impl Sender<'_> {
     pub(super) fn send_file(&self, request: &Request, format: Format, file: &Bytes) -> Result<Kept, Failure> {
-        // A server stores the small profiles of a flight recording even if it refuses a large one, so there is no second attempt.
-        if format == Format::Jfr
-            && let Ok(converted) = Converted::of_file(request, file.clone())
-            && converted.is_large()
-        {
-            return self.send_converted(converted);
-        }
         let send = |file: Vec<u8>| {
             self.post(&request.path, request.content_type, request.says_gzip, &request.changes.apply(file)?)
         };
         let refusal = match send(file.to_vec()) {
-            Err(failure) if is_too_large(&failure) => failure,
+            Err(failure) if is_too_large(&failure, format) => failure,
             result => return result,
         };
         match format {
-            Format::Jfr | Format::Otlp | Format::OtlpJson => Err(refusal),
-            Format::Pprof => send_shrunk(&decode(file).map_err(|_| refusal)?, send),
+            Format::Otlp | Format::OtlpJson => Err(refusal),
+            Format::Pprof => send(fitted(decode(file).map_err(|_| refusal)?, MAX_SENT)?),
             Format::PerfScript => {
                 self.send_converted(Converted::of_perf(self.file, request, &file[..], is_gzip(file))?)
             }
@@ -59,13 +51,10 @@ impl Sender<'_> {
         let mut all = Kept { assumed: converted.assumed, left_out: converted.notes.to_string(), ..Kept::default() };
         let mut profiles = 0;
         for (series, profile) in converted.profiles {
-            let kept = send_shrunk(&profile, |pprof| self.post_pprof(&series.labels, pprof))?;
+            let kept = self.post_pprof(&series.labels, fitted(profile, MAX_SENT)?)?;
             profiles += kept.profiles.unwrap_or(1);
             all.totals.extend(kept.totals);
             add_left_out(&mut all, &kept.left_out);
-        }
-        if converted.is_resampled {
-            add_left_out(&mut all, RESAMPLED);
         }
         Ok(Kept { profiles: Some(profiles), ..all })
     }
@@ -96,25 +85,11 @@ impl Sender<'_> {
     }
 }
 
-/// Starts with the default limit of samples, and halves it until the server takes the profile.
-fn send_shrunk(profile: &Profile, send: impl Fn(Vec<u8>) -> Result<Kept, Failure>) -> Result<Kept, Failure> {
-    let mut max_samples = profile.samples.len().clamp(MIN_SAMPLES, DecodeLimits::default().max_samples);
-    loop {
-        let shrunk = shrink(&[profile], max_samples);
-        match send(shrunk.pprof) {
-            Err(failure) if is_too_large(&failure) && max_samples / 2 >= MIN_SAMPLES => max_samples /= 2,
-            Ok(mut kept) if shrunk.is_resampled => {
-                add_left_out(&mut kept, RESAMPLED);
-                return Ok(kept);
-            }
-            result => return result,
-        }
-    }
-}
-
-fn is_too_large(failure: &Failure) -> bool {
-    let ids = [FaultId::TooManySamples, FaultId::ProfileTooLarge, FaultId::UnfoldsTooLarge, FaultId::BodyTooLarge];
-    ids.iter().any(|id| failure.message.contains(id.as_str()))
+fn is_too_large(failure: &Failure, format: Format) -> bool {
+    let has = |ids: [FaultId; 2]| ids.iter().any(|id| failure.message.contains(id.as_str()));
+    // A server stores the other profiles of a flight recording if it refuses one, so they must not be sent again.
+    has([FaultId::UnfoldsTooLarge, FaultId::BodyTooLarge])
+        || (format != Format::Jfr && has([FaultId::TooManySamples, FaultId::ProfileTooLarge]))
 }
 
 fn add_left_out(kept: &mut Kept, text: &str) {

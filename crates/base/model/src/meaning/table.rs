@@ -167,7 +167,11 @@ pub const OBJECTS_IN_USE: Meaning = Meaning {
     group: "Memory",
     description: "Objects allocated and not yet freed",
     dimension: Some(Dimension::Count),
-    spellings: &[plain("[^:]*:inuse_objects"), variant("memory:objects|[^:]*:objects:count:space", "objects")],
+    spellings: &[
+        plain("[^:]*:inuse_objects"),
+        variant("memory:objects|[^:]*:objects:count:space", "objects"),
+        plain("[^:]*:heap_live_samples"),
+    ],
     ..GAUGE
 };
 

@@ -2,12 +2,14 @@
 //!
 //! Such a file has a row for each sample, and a column for each measure. The rows are merged, and the columns become several profiles.
 
-use flamestore_model::Fault;
 use flamestore_model::labels::names::{SPAN_ID, SPAN_NAME};
 use flamestore_model::senders::INTERVAL_LABEL;
 use flamestore_model::time::SECOND_NANOS;
-use flamestore_pprof::{Profile, Sample, SampleLabel, StrRef, ValueType, shrink};
+use flamestore_model::{Fault, FaultId};
+use flamestore_pprof::{Profile, Sample, SampleLabel, StrRef, ValueType, sum};
 
+use super::dotnet;
+use super::kinds::{Column, KINDS, Kind, PYTHON_COLUMN, UNUSED_COLUMNS};
 use crate::ingest::Upload;
 use crate::ingested::{Ingested, Notes};
 
@@ -16,84 +18,9 @@ const SPAN_LABEL: &str = "span id";
 const ENDPOINT_LABEL: &str = "trace endpoint";
 /// Only the profiler for Node.js has it.
 const NODE_LABEL: &str = "os thread id";
-/// Only the profiler for Python has it.
-const PYTHON_COLUMN: &str = "lock-acquire-wait";
 
 /// Longer labels of samples are dropped, because merging rows compares them.
 const MAX_LABEL_BYTES: u32 = 1024;
-
-/// A profile as it is stored.
-struct Kind {
-    name: &'static str,
-    period_type: (&'static str, &'static str),
-    columns: &'static [Column],
-}
-
-struct Column {
-    name: &'static str,
-    unit: &'static str,
-    /// Its names in the profilers.
-    sent: &'static [&'static str],
-}
-
-const CONTENTION: &[Column] = &[
-    Column { name: "contentions", unit: "count", sent: &["contentions"] },
-    Column { name: "delay", unit: "nanoseconds", sent: &["delay"] },
-];
-
-const KINDS: [Kind; 8] = [
-    Kind {
-        name: "process_cpu",
-        period_type: ("cpu", "nanoseconds"),
-        columns: &[Column { name: "cpu", unit: "nanoseconds", sent: &["cpu", "cpu-time"] }],
-    },
-    Kind {
-        name: "wall",
-        period_type: ("wall", "nanoseconds"),
-        columns: &[Column { name: "wall", unit: "nanoseconds", sent: &["wall", "wall-time"] }],
-    },
-    Kind {
-        name: "memory",
-        period_type: ("space", "bytes"),
-        columns: &[
-            Column { name: "alloc_objects", unit: "count", sent: &["alloc_objects", "alloc-samples"] },
-            Column { name: "alloc_space", unit: "bytes", sent: &["alloc_space", "alloc-space"] },
-            Column { name: "inuse_objects", unit: "count", sent: &["inuse_objects", "objects", "heap-live-samples"] },
-            Column { name: "inuse_space", unit: "bytes", sent: &["inuse_space", "space", "heap-space"] },
-        ],
-    },
-    Kind { name: "mutex", period_type: ("contentions", "count"), columns: CONTENTION },
-    Kind { name: "block", period_type: ("contentions", "count"), columns: CONTENTION },
-    Kind {
-        name: "goroutine",
-        period_type: ("goroutine", "count"),
-        columns: &[Column { name: "goroutine", unit: "count", sent: &["goroutine"] }],
-    },
-    Kind {
-        name: "goroutine_leak",
-        period_type: ("goroutineleak", "count"),
-        columns: &[Column { name: "goroutineleak", unit: "count", sent: &["goroutineleak"] }],
-    },
-    Kind {
-        name: "exceptions",
-        period_type: ("exceptions", "count"),
-        columns: &[Column { name: "samples", unit: "count", sent: &["exception-samples"] }],
-    },
-];
-
-/// These count the samples of another column, or are events for a timeline. Python records one lock in a hundred, and does not
-/// scale its times up.
-const UNUSED_COLUMNS: [&str; 9] = [
-    "sample",
-    "samples",
-    "cpu-samples",
-    "wall-samples",
-    "timeline",
-    PYTHON_COLUMN,
-    "lock-acquire",
-    "lock-release",
-    "lock-release-hold",
-];
 
 /// With `DD_PROFILING_DELTA=false`, Go sends these parts, whose rates count from the start of the process.
 const CUMULATIVE_PARTS: [&str; 3] = ["heap.pprof", "mutex.pprof", "block.pprof"];
@@ -106,20 +33,24 @@ fn has_label(profile: &Profile, key: &str) -> bool {
 fn family_of(profile: &Profile) -> Option<&'static str> {
     if profile.sample_types.iter().any(|column| profile.bytes_of(column.kind) == PYTHON_COLUMN.as_bytes()) {
         Some("python")
-    } else if !has_only_known_columns(profile) {
-        None
+    } else if dotnet::has_methods(profile) {
+        Some("dotnet")
     } else if has_label(profile, NODE_LABEL) {
-        Some("node")
+        has_only_known_columns(profile).then_some("node")
+    } else if has_label(profile, SPAN_LABEL) && has_only_known_columns(profile) {
+        // The files of Ruby and PHP do not name their language. Unlike those of Go, they have dashes in their types.
+        let has_dashes = profile.sample_types.iter().any(|column| profile.str(column.kind).contains('-'));
+        Some(if has_dashes { "unknown" } else { "go" })
     } else {
-        has_label(profile, SPAN_LABEL).then_some("go")
+        None
     }
 }
 
 /// Other profilers can have the same labels. Their files must lose no measure.
 fn has_only_known_columns(profile: &Profile) -> bool {
     let is_stored = |of: &ValueType| {
-        let mut columns = KINDS.iter().filter(|kind| kind.is_in("")).flat_map(|kind| kind.columns);
-        columns.any(|column| column.matches(profile.str(of.kind), profile.str(of.unit)))
+        of.kind.len.max(of.unit.len) <= MAX_LABEL_BYTES
+            && KINDS.iter().any(|kind| kind.column_for("", profile.str(of.kind), profile.str(of.unit)).is_some())
     };
     let is_unused = |of: &ValueType| UNUSED_COLUMNS.contains(&profile.str(of.kind));
     profile.sample_types.iter().all(|of| is_stored(of) || is_unused(of)) && profile.sample_types.iter().any(is_stored)
@@ -163,12 +94,12 @@ fn convert(
 ) -> Result<(), Fault> {
     out.notes.attributes_dropped += drop_long_labels(&mut profile);
     relabel(&mut profile);
+    dotnet::rename_methods(&mut profile);
     let sent = SentColumns::take(&mut profile);
     let mut stored = Vec::new();
-    for kind in KINDS.iter().filter(|kind| kind.is_in(part_name)) {
-        let is_exact = |column: &&Column| !CUMULATIVE_PARTS.contains(&part_name) || column.name.starts_with("inuse_");
-        let found = kind.columns.iter().filter(is_exact).filter_map(|column| Some((column, sent.index_of(column)?)));
-        let columns = Vec::from_iter(found);
+    for kind in &KINDS {
+        let mut columns = sent.columns_of(kind, part_name);
+        columns.retain(|(column, _)| !CUMULATIVE_PARTS.contains(&part_name) || column.name.starts_with("inuse_"));
         if columns.is_empty() {
             continue;
         }
@@ -176,23 +107,15 @@ fn convert(
         sent.select(kind, &columns, &mut profile);
         let mut labels = upload.labels_with_service(kind.name, &upload.name.app);
         labels.extend(label.clone());
-        super::push(upload, labels, shrink(&[&profile], usize::MAX).pprof, out)?;
+        let pprof = sum(&[&profile]);
+        if pprof.len() > upload.caps.max_inflated_bytes {
+            let limit = format_args!("{} bytes", upload.caps.max_inflated_bytes);
+            return Err(Fault::over(FaultId::UnfoldsTooLarge, "a converted profile takes more than allowed", limit));
+        }
+        out.push_timed(labels, pprof, upload.arrival());
     }
     sent.note_others(&stored, &mut out.notes);
     Ok(())
-}
-
-impl Column {
-    fn matches(&self, name: &str, unit: &str) -> bool {
-        self.sent.contains(&name) && unit == self.unit
-    }
-}
-
-impl Kind {
-    /// Go's mutex and block profiles differ only in the names of their parts.
-    fn is_in(&self, part_name: &str) -> bool {
-        self.period_type.0 != "contentions" || part_name.contains(self.name)
-    }
 }
 
 /// The values of a file as they were sent.
@@ -226,12 +149,14 @@ impl SentColumns {
         self.rows().filter(|row| row[index] > 0).count()
     }
 
-    /// Returns the position of a column, if it has values.
-    fn index_of(&self, column: &Column) -> Option<usize> {
-        self.types
-            .iter()
-            .position(|(name, unit)| column.matches(name, unit))
-            .filter(|index| self.count_values(*index) > 0)
+    /// Returns the columns of a kind that have values, in its order, each with its position in the file.
+    fn columns_of(&self, kind: &Kind, part_name: &str) -> Vec<(&'static Column, usize)> {
+        let stored_as = Vec::from_iter(self.types.iter().map(|(name, unit)| kind.column_for(part_name, name, unit)));
+        let index_of = |column: &Column| {
+            let is_it = |index: usize| stored_as[index].is_some_and(|stored| stored.name == column.name);
+            (0..self.types.len()).find(|index| is_it(*index) && self.count_values(*index) > 0)
+        };
+        kind.columns.iter().filter_map(|column| Some((column, index_of(column)?))).collect()
     }
 
     /// Gives a profile some of the columns, and the rows that have a value in them.

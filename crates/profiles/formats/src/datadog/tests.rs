@@ -5,8 +5,9 @@ use flamestore_pprof::encode::{EncodedLabel, PprofWriter};
 use serde_json::json;
 
 use super::*;
-use crate::DecodeLimits;
-use crate::testing::{NOW, duration, folded, ingest, sum};
+use crate::inflate::tests::lz4_frame;
+use crate::testing::{NOW, duration, folded, ingest};
+use crate::{DecodeLimits, RawProfile};
 
 const START_NANOS: i64 = 1_795_000_140_000_000_000;
 const MINUTE_NANOS: i64 = 60_000_000_000;
@@ -102,17 +103,48 @@ fn counters_since_the_start_of_a_process_are_left_out() {
     assert_eq!(read.notes.to_string(), "1 events or samples without a profile type (alloc_space)");
 }
 
+/// Has one sample, whose values count from 1.
+fn with_types(types: &str, frame: &str) -> Vec<u8> {
+    let mut writer = PprofWriter::new();
+    for (name, unit) in types.split(' ').filter_map(|text| text.split_once('/')) {
+        writer.sample_type(name, unit);
+    }
+    let frame = writer.frame(frame);
+    writer.sample(&[frame], &Vec::from_iter(1..=types.split(' ').count() as i64), &[]);
+    writer.finish()
+}
+
 #[test]
-fn a_busy_process_keeps_its_total_and_the_ids_of_its_most_expensive_spans() {
-    let caps = DecodeLimits { max_samples: 400, ..DecodeLimits::default() };
-    for (functions, kept_ids) in [(10, 100), (1000, 0)] {
-        let read = upload("cpu.pprof", cpu(1000, functions, 0), caps);
-        let labels = sample_labels(&read.profiles[0]);
-        assert!(labels.len() <= 400);
-        assert_eq!(sum(&read.profiles[0]), 1000 * 1001 / 2);
-        assert_eq!(labels.iter().filter(|labels| labels.contains("span_id")).count(), kept_ids);
-        assert_eq!(labels.iter().any(|labels| labels.contains("span_id=00000000000003e8")), kept_ids > 0);
-        assert_eq!(read.notes.span_ids_dropped, 1000 - kept_ids as u64);
+fn the_types_of_each_language_get_the_usual_names() {
+    let ruby = "cpu-time/nanoseconds alloc-samples/count alloc-samples-unscaled/count heap-live-samples/count heap-live-size/bytes";
+    let php = "sample/count wall-time/nanoseconds alloc-size/bytes exception-samples/count file-io-read-size/bytes";
+    let dotnet = "wall/nanoseconds cpu/nanoseconds exception/count lock-count/count lock-time/nanoseconds";
+    let ddprof = "cpu-samples/count alloc-space/bytes inuse-objects/count inuse-space/bytes";
+    for (types, expected, ignored) in [
+        (ruby, "process_cpu:cpu=1 memory:alloc_objects=2 memory:inuse_objects=4 memory:inuse_space=5", None),
+        (php, "wall:wall=2 memory:alloc_space=3 exceptions:samples=4", Some("file-io-read-size")),
+        (dotnet, "process_cpu:cpu=2 wall:wall=1 mutex:contentions=4 mutex:delay=5 exceptions:samples=3", None),
+        (ddprof, "memory:alloc_space=2 memory:inuse_objects=3 memory:inuse_space=4", None),
+    ] {
+        let read = upload("auto.pprof", with_types(types, "work"), DecodeLimits::default());
+        let mut stored = Vec::new();
+        for raw in &read.profiles {
+            let profile = flamestore_pprof::decode(&raw.pprof, 0).unwrap();
+            for (column, value) in profile.sample_types.iter().zip(&profile.values) {
+                stored.push(format!("{}:{}={value}", raw.name(), profile.str(column.kind)));
+            }
+        }
+        assert_eq!(stored.join(" "), expected);
+        assert_eq!(Vec::from_iter(read.notes.events_ignored.keys().map(String::as_str)), Vec::from_iter(ignored));
+    }
+}
+
+#[test]
+fn a_file_of_dotnet_in_lz4_gets_the_usual_names_with_and_without_its_form() {
+    let file = lz4_frame(&with_types("cpu/nanoseconds", "|lm:Shop |ns:Shop |ct:Cart |cg: |fn:Add |fg: |sg:()"));
+    let in_form = upload("auto.pprof", file.to_vec(), DecodeLimits::default());
+    for read in [in_form, ingest("shop", "", "", "", file).unwrap()] {
+        assert_eq!(folded(&read.profiles[0]), "shop process_cpu:cpu:nanoseconds:cpu:nanoseconds Shop!Cart.Add 1");
     }
 }
 
@@ -146,7 +178,7 @@ fn a_bad_form_gets_its_reason() {
             form(&[event("4", ""), ("cpu.pprof", zstd(&cpu(50, 5, 0))[..60].to_vec())]),
             "cpu.pprof is not a whole zstd file",
         ),
-        (form(&[event("4", ""), ("main", LZ4_MAGIC.to_vec())]), "LZ4"),
+        (form(&[event("4", ""), ("main", lz4_frame(b"FLR")[..9].to_vec())]), "main is not a whole LZ4 file"),
     ] {
         let fault = send(body, &AgentTags::default(), DecodeLimits::default()).unwrap_err();
         assert!(fault.kind == Kind::Unprocessable && fault.message.contains(reason), "{reason}: {fault}");

@@ -5,12 +5,12 @@ use std::collections::BTreeMap;
 use flamestore_model::frame::synthetic;
 use flamestore_model::senders::DATADOG_SPY;
 use flamestore_model::{Fault, FaultId};
-use flamestore_pprof::{CUT_FRAME, Spy};
+use flamestore_pprof::CUT_FRAME;
 
-use crate::caps::{DecodeLimits, TruncatedStack, or_unlimited, profile_too_large};
+use crate::caps::{DecodeLimits, TruncatedStack};
 use crate::datadog;
 use crate::ingest::{DEFAULT_PERIOD_NANOS, Lasted, PERF_EVENT, Upload};
-use crate::ingested::{Ingested, Notes, RawProfile};
+use crate::ingested::{Ingested, Notes};
 use crate::jfr::allocations::largest_later_weight;
 use crate::jfr::chunk::{Broken, Chunk};
 use crate::jfr::datadog::{DatadogChunk, objects_and_bytes};
@@ -429,11 +429,7 @@ impl<'c> Recording<'c> {
         self.series.retain(|series| !series.is_empty() && !is_replaced(series));
         let is_of_datadog = upload.spy_name == DATADOG_SPY || kinds.iter().any(|kind| kind.is_of_datadog());
         let scope = datadog::scope_label(upload, "java").filter(|_| is_of_datadog);
-        // Datadog's profiles are made smaller afterwards.
-        let (max_bytes, too_large) = match is_of_datadog {
-            true => (self.caps.max_inflated_bytes, self.too_large()),
-            false => (or_unlimited(self.caps.max_profile_bytes), profile_too_large(self.caps)),
-        };
+        let max_bytes = self.caps.max_inflated_bytes;
         for series in std::mem::take(&mut self.series) {
             let mut labels = upload.labels_with_service(series.profile_kind.shape().name, &upload.name.app);
             labels.extend(scope.clone());
@@ -452,27 +448,17 @@ impl<'c> Recording<'c> {
             let pprof = series
                 .finish(upload.from_nanos, duration_nanos, |it| it.texts(snapshot, &self.names, pool_name), max_bytes)
                 .filter(|pprof| pprof.len() <= max_bytes);
-            let Some(pprof) = pprof else { return Err(too_large) };
+            let Some(pprof) = pprof else { return Err(self.too_large()) };
             built += pprof.len();
             if built > self.caps.max_inflated_bytes {
                 return Err(self.too_large());
             }
-            if is_of_datadog {
-                datadog::push(upload, labels, pprof, out)?;
-                continue;
-            }
-            out.profiles.push(RawProfile {
-                labels: labels.into(),
-                pprof: pprof.into(),
-                spy: Spy::Other,
-                arrival: upload.arrival(),
-                decoded: None,
-                identity: crate::Identity::Clock,
-            });
+            out.push_timed(labels, pprof, upload.arrival());
         }
         let named = |(name, count): (&u32, &i64)| Some((self.names.get(*name as usize)?.clone(), *count));
         let by_endpoint = BTreeMap::from_iter(self.requests.iter().filter_map(named));
-        datadog::push_requests(upload, scope, duration_nanos, &by_endpoint, out)
+        datadog::push_requests(upload, scope, duration_nanos, &by_endpoint, out);
+        Ok(())
     }
 }
 

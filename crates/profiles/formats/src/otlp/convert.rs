@@ -11,7 +11,7 @@ use flamestore_pprof::{CUT_FRAME, Spy};
 use hashbrown::HashMap;
 
 use crate::arrival::Arrival;
-use crate::caps::{TruncatedStack, or_unlimited, profile_too_large};
+use crate::caps::TruncatedStack;
 use crate::ingested::{Identity, RawProfile};
 use crate::otlp::dictionary::{Dictionary, at, too_long};
 use crate::otlp::profile::{Head, Sample};
@@ -62,18 +62,12 @@ impl Reader<'_> {
             if let Some((_, builder)) = by_service.get_mut(at) {
                 let cost = builder.add(&mut sample, &values, self.caps.max_depth)?;
                 self.spend(cost)?;
-                if builder.bytes > or_unlimited(self.caps.max_profile_bytes) {
-                    return Err(profile_too_large(self.caps));
-                }
             }
         }
         let own_labels = self.profile_labels(&head, origin, dictionary)?;
         let mut profiles = Vec::new();
         for (service, builder) in by_service {
             let pprof = builder.writer.finish();
-            if pprof.len() > or_unlimited(self.caps.max_profile_bytes) {
-                return Err(profile_too_large(self.caps));
-            }
             self.spend(text_bytes(&origin.labels))?;
             let mut labels = vec![(names::PROFILE_NAME.to_owned(), types.name.clone())];
             labels.extend(origin.labels.iter().chain(&own_labels).cloned());

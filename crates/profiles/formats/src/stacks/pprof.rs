@@ -1,11 +1,11 @@
-//! Converts stacks to a pprof within the limits of a profile.
+//! Converts stacks to a pprof.
 
 use bytes::Bytes;
 use flamestore_model::labels::names;
 use flamestore_model::{Fault, FaultId};
 use flamestore_pprof::encode::{EncodedLabel, PprofWriter};
 
-use super::{NodeId, Source, StackFrame, Stacks, name_of, source_of};
+use super::{Stacks, name_of, source_of};
 use crate::caps::{DecodeLimits, or_unlimited, profile_too_large};
 use crate::suffix::TreeType;
 
@@ -22,47 +22,11 @@ pub(crate) struct PprofHead<'a> {
     pub(crate) duration_nanos: i64,
 }
 
-/// Returns whether a fault is that of the limit of samples or of bytes.
-pub(crate) fn is_over_limit(fault: &Fault) -> bool {
-    [FaultId::TooManySamples, FaultId::ProfileTooLarge].contains(&fault.id)
-}
-
 impl Stacks {
-    /// Returns the pprof of all stacks with a value, or `None` if there are none. Lines multiply the stacks, so a pprof
-    /// that would exceed a limit loses them, and then its paths.
+    /// Returns the pprof of all stacks with a value, or `None` if there are none.
     ///
-    /// Errors: `Invalid` if it still exceeds the limit for samples or bytes.
+    /// Errors: `Invalid` if it has too many samples or bytes to be read and reduced.
     pub(crate) fn to_pprof(&self, head: &PprofHead<'_>, caps: &DecodeLimits) -> Result<Option<Bytes>, Fault> {
-        let whole = self.encode(head, caps);
-        if self.is_full || self.sources.is_empty() {
-            return whole;
-        }
-        whole
-            .or_else(|_| self.reduced(caps, |source| Source { line: 0, ..source }).encode(head, caps))
-            .or_else(|_| self.reduced(caps, |_| Source::default()).encode(head, caps))
-    }
-
-    /// Returns the same stacks with other sources. Stacks that become equal are merged.
-    fn reduced(&self, caps: &DecodeLimits, reduce: impl Fn(Source) -> Source) -> Stacks {
-        let mut reduced = Stacks { paths: self.paths.clone(), ..Stacks::new(caps, self.factor) };
-        let mut threads = self.threads.iter();
-        let mut new_nodes = vec![NodeId::ROOT];
-        for node in &self.nodes[1..] {
-            if node.depth == 0 {
-                reduced.start_thread(threads.next().map_or("", |(_, name)| name));
-                new_nodes.push(reduced.root());
-                continue;
-            }
-            let name = name_of(&self.text, &self.ends, node.frame);
-            let source = reduce(source_of(&self.sources, node.frame));
-            let new_node = reduced.child(new_nodes[node.parent as usize], StackFrame { name, source });
-            reduced.add(new_node, node.value);
-            new_nodes.push(new_node);
-        }
-        reduced
-    }
-
-    fn encode(&self, head: &PprofHead<'_>, caps: &DecodeLimits) -> Result<Option<Bytes>, Fault> {
         let samples = self.valued().count();
         if samples == 0 && !self.is_full {
             return Ok(None);
@@ -71,9 +35,9 @@ impl Stacks {
             let problem = format_args!("the profile has {samples} samples");
             return Err(Fault::over(FaultId::TooManySamples, problem, caps.max_samples));
         }
-        // Each frame of a stack takes at least one byte.
+        // Each frame of a stack takes at least one byte in the file, and four when it is decoded.
         let depths: usize = self.valued().map(|(id, _)| self.node(id.0).depth as usize).sum();
-        if self.is_full || depths > self.max_bytes {
+        if self.is_full || depths > caps.max_inflated_bytes.min(caps.max_column_bytes() / size_of::<u32>()) {
             return Err(profile_too_large(caps));
         }
         let mut w = PprofWriter::new();
@@ -100,7 +64,7 @@ impl Stacks {
             w.sample(&stack, &[value], &labels);
         }
         let pprof = w.finish();
-        if pprof.len() > self.max_bytes { Err(profile_too_large(caps)) } else { Ok(Some(pprof.into())) }
+        if pprof.len() > caps.max_inflated_bytes { Err(profile_too_large(caps)) } else { Ok(Some(pprof.into())) }
     }
 
     /// Returns the location of each frame.

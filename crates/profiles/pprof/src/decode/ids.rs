@@ -32,6 +32,10 @@ impl Ids {
         }
     }
 
+    pub(super) fn held_bytes(&self) -> usize {
+        self.wide.allocation_size() + self.slots.capacity() * size_of::<u32>()
+    }
+
     /// Defines the id of the next object.
     #[inline]
     pub(super) fn define(&mut self, id: u64) {

@@ -34,6 +34,9 @@ const TAIL: usize = ANCHOR + REACH;
 /// Repairs stop at a chain of this many groups, because such a deep recursion gives no reliable result.
 const MAX_CHAIN: usize = 56;
 
+/// The most locations that the repairs add to a profile. 16,000 samples get at most 7 million.
+const MAX_ADDED: usize = 16 << 20;
+
 const HEAP_DEPTH: usize = 32;
 const CPU_DEPTH: usize = 64;
 /// The runtime may remove a few of its own frames after truncating a stack.
@@ -181,10 +184,10 @@ fn tail(stack: &[u32], len: usize) -> &[u32] {
 /// Rewrites all stacks with their missing locations. A donor is never truncated itself, so the order does not matter.
 fn append(profile: &mut Profile, repairs: &[(u32, MissingRoot)]) {
     let added: usize = repairs.iter().map(|(_, missing)| missing.len as usize).sum();
-    let Some(len) = profile.sample_locations.len().checked_add(added).filter(|len| *len < u32::MAX as usize) else {
-        // Indexes would exceed 32 bits, so the stacks are not repaired.
+    if added > MAX_ADDED {
         return;
-    };
+    }
+    let len = profile.sample_locations.len() + added;
     let mut missing_by_row: Vec<Option<MissingRoot>> = vec![None; profile.samples.len()];
     repairs.iter().for_each(|(row, missing)| missing_by_row[*row as usize] = Some(*missing));
     let mut locations = Vec::with_capacity(len);
