@@ -24,24 +24,6 @@ pub(crate) enum Print {
     Modules,
 }
 
-/// Suffixes of boolean flags in ignored subtrees, whose flags are not listed individually.
-const BOOL_ENDS: [&str; 14] = [
-    "enabled",
-    "-ratelimits",
-    "-verify",
-    "-ipv6",
-    "-inet6",
-    "-reads",
-    "auto-join",
-    "-on-restart",
-    "-on-shutdown",
-    "-health",
-    "-metrics",
-    "-allowed",
-    "soft-validation",
-    "-ingesters",
-];
-
 /// Parses the arguments after the program's name. Returns a problem for each invalid argument.
 pub(crate) fn parse(args: &[String]) -> (CommandLine, Vec<String>) {
     let (mut line, mut problems) = (CommandLine::default(), Vec::new());
@@ -55,11 +37,14 @@ pub(crate) fn parse(args: &[String]) -> (CommandLine, Vec<String>) {
         };
         let (name, given) = flag.split_once('=').map_or((flag, None), |(n, v)| (n, Some(v.to_owned())));
         let is_bool = takes_no_value(name);
+        let is_listed = name == "config.file" || registry().by_flag(name).is_some();
         let value = match given {
             Some(value) => value,
             None if is_bool => args.next_if(|a| matches!(*a, "true" | "false")).unwrap_or("true").to_owned(),
             None => match args.next_if(|a| !looks_like_a_flag(a)) {
                 Some(value) => value.to_owned(),
+                // It can be a bool of an ignored section.
+                None if !is_listed => String::new(),
                 None => {
                     problems.push(format!("flag -{name} needs a value: -{name}=..."));
                     continue;
@@ -91,10 +76,7 @@ pub(crate) fn parse(args: &[String]) -> (CommandLine, Vec<String>) {
 fn takes_no_value(name: &str) -> bool {
     match name {
         "config.expand-env" | "version" | "h" | "help" | "help-all" | "modules" => true,
-        _ => match registry().by_flag(name) {
-            Some(key) => key.kind.is_bool(),
-            None => BOOL_ENDS.iter().any(|end| name.ends_with(end)),
-        },
+        _ => registry().by_flag(name).is_some_and(|key| key.kind.is_bool()),
     }
 }
 
@@ -157,7 +139,7 @@ mod tests {
     fn unknown_flags_are_reported_with_the_nearest_one() {
         for (args, says) in [
             ("-server.http-listen-prot=1", "did you mean -server.http-listen-port"),
-            ("-zebra", "needs a value"),
+            ("-zebra", "no flag -zebra"),
             ("-zebra=1", "no flag -zebra"),
             ("-target", "needs a value"),
             ("stray", "unexpected argument"),

@@ -18,6 +18,9 @@ const MEANT: &[(&str, &str, &str)] = &[
     ("distributor.receivers.otlp.protocols.http", "distributor.receivers.otlp.protocols.http.endpoint", "0.0.0.0:4318"),
 ];
 
+/// Deprecated flags of Pyroscope, and the paths of their keys.
+const FORMER_FLAGS: &[(&str, &str)] = &[("storage.storage-prefix", "storage.prefix")];
+
 /// All keys, indexed by path and flag.
 pub struct Registry {
     pub keys: Vec<Key>,
@@ -45,6 +48,7 @@ impl Registry {
                 by_flag.insert(key.flag, i);
             }
         }
+        by_flag.extend(FORMER_FLAGS.iter().filter_map(|(flag, path)| Some((*flag, *by_path.get(path)?))));
         Registry { keys, subtrees: dropped::SUBTREES, by_path, by_flag }
     }
 

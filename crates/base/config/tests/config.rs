@@ -524,3 +524,16 @@ fn words_and_numbers_in_relabeling_rules_need_no_quotes() {
     let limits = |file: &str| run("-config.file=c.yaml", &world(&[("c.yaml", file)], &[])).limits;
     assert_eq!(limits(&quoted.replace('\'', "")), limits(quoted));
 }
+
+#[test]
+fn the_flags_and_keys_of_pyroscope_2_5_load() {
+    let flags = "-memberlist.cas-retry-min-backoff=1s -memberlist.cas-retry-max-backoff 10s -memberlist.local-state-cache-enabled \
+                 -profile-dump.retention=168h0m0s -querier.force-dataset-index-lookup -querier.dataset-index-shard-pruning \
+                 -query-backend.dataset-lookup-from-metadata -metastore.snapshot-compact-on-restore \
+                 -server.enable-open-metrics-text-created-samples -server.metrics-cache-duration=5s \
+                 -server.tls-curve-preferences=X25519,CurveP256 -storage.storage-prefix=team/a -config.file=a.yaml";
+    let file = "profile_dump: {retention: 168h}
+server: {tls_curve_preferences: X25519, metrics_cache_duration: 5s}
+limits: {force_dataset_index_lookup: false, dataset_lookup_from_metadata: false}";
+    assert_eq!(run(flags, &world(&[("a.yaml", file)], &[])).storage.prefix, "team/a");
+}

@@ -11,7 +11,7 @@ section! {
         /// Object store for blocks.
         backend: Backend = "filesystem", active("storage.backend", "storage.backend")
             .one_of(&["filesystem", "s3", "gcs", "azure"]), backend;
-        /// Prefix of every object key.
+        /// Prefix of every object key. `-storage.storage-prefix` sets it too.
         prefix: String = "", active("storage.prefix", "storage.prefix").also(&["storage.storage_prefix"]),
             |text: String| Ok(text.trim_matches('/').into());
         /// Directory of the blocks.
