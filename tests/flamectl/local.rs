@@ -177,11 +177,12 @@ fn tables_have_labels_and_json_has_bare_names() {
     assert!(desk.run(&["query", "after.pb.gz"]).text().contains("load (users.py)"));
     let query = desk.run(&["query", "after.pb.gz", "-o", "json"]).json();
     let diff = desk.run(&["diff", "before.pb.gz", "after.pb.gz", "-o", "json"]).json();
-    for answer in [&query, &diff] {
+    let by_file = ["<module>", "bill", "load", "load", "pack"];
+    for (answer, expected) in [(&query, &by_file[..]), (&diff, &["<module>", "bill", "load", "pack"])] {
         let functions = answer["functions"].as_array().unwrap();
         let mut names = Vec::from_iter(functions.iter().map(|function| function["name"].as_str().unwrap()));
         names.sort_unstable();
-        assert_eq!(names, ["<module>", "bill", "load", "pack"]);
+        assert_eq!(names, expected);
     }
     let cause = &diff["comparison"]["rows"][0];
     assert_eq!([&cause["name"], &cause["file"]], ["load", "users.py"], "{diff}");
@@ -343,7 +344,7 @@ fn counts_of_samples_take_their_rate_from_an_option() {
     desk.write("stacks.txt", b"main;work 1000\n");
     assert_eq!(desk.run(&["query", "stacks.txt", "--sample-rate=500", "-o", "json"]).json()["total"], 2 * SECOND);
     desk.run(&["query", "after.pb.gz", "--file", "times.folded"]).text();
-    desk.run(&["query", "times.folded"]).failed(2, "--units nanoseconds");
+    desk.run(&["query", "times.folded", "--type=cpu"]).failed(2, "--units nanoseconds");
     assert_eq!(desk.run(&["query", "times.folded", "--units=nanoseconds", "-o", "json"]).json()["total"], 16 * SECOND);
 }
 
@@ -439,5 +440,19 @@ fn help_into_a_closed_pipe_is_no_panic() {
         drop(reader);
         let ended = isolated(program).arg("--help").stdout(writer).output().unwrap();
         assert_eq!(String::from_utf8_lossy(&ended.stderr), "");
+    }
+}
+
+#[test]
+fn folded_cycles_are_shown_and_compared_as_events() {
+    let desk = Desk::new();
+    desk.write("before.folded", b"main;step 140000000000\nmain;report 10000000000\n");
+    desk.write("after.folded", b"main;step 140000000000\nmain;report 90000000000\n");
+    for options in [&[][..], &["--units=cycles"]] {
+        let answer = desk.run(&[&["query", "before.folded", "-o", "json"], options].concat()).json();
+        assert_eq!(answer["profileType"], "perf:events:count::");
+        assert_eq!(answer["total"], 150_000_000_000_i64);
+        let diff = desk.run(&[&["diff", "before.folded", "after.folded"], options].concat());
+        assert!(diff.text().contains("report"), "{diff:?}");
     }
 }

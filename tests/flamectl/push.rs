@@ -138,25 +138,64 @@ fn the_amount_and_the_assumed_rate_are_printed() {
         run_at(&url, &["push", "-", "--service", "a", "--sample-rate", "1000", "-o", "json"], b"main;work 1200\n");
     let stored: serde_json::Value = serde_json::from_str(ran.text()).unwrap();
     assert_eq!(stored["totals"], json!({"process_cpu:cpu:nanoseconds:cpu:nanoseconds": 1_200_000_000}));
-    assert_eq!(stored["assumed"], json!({"sampleRate": null, "duration": false, "clock": true}));
+    assert_eq!(stored["assumed"], json!({"sampleRate": null, "duration": false, "clock": true, "events": false}));
+}
+
+/// Returns a heap profile of Go with one stack, which holds 1 KiB.
+fn heap_of_go(allocated_kib: i64, vdso_address: u64, duration_nanos: i64) -> Vec<u8> {
+    let mut pprof = PprofWriter::new();
+    pprof.sample_type("alloc_space", "bytes");
+    pprof.sample_type("inuse_space", "bytes");
+    pprof.period("space", "bytes", 524_288);
+    pprof.duration_nanos(duration_nanos);
+    let [name, file, vdso] = ["main", "main.go", "[vdso]"].map(|text| pprof.string(text));
+    let mapping = flamestore_pprof::Mapping {
+        memory_start: vdso_address,
+        memory_limit: vdso_address + 4096,
+        file_offset: 0,
+        filename: flamestore_pprof::StrRef::default(),
+        build_id: flamestore_pprof::StrRef::default(),
+        flags: 0,
+    };
+    pprof.mapping(&mapping, vdso, 0);
+    let function = pprof.function(name, name, file, 1);
+    let main = pprof.location(0, 0, &[(function, 1)], false);
+    pprof.sample(&[main], &[allocated_kib << 10, 1 << 10], &[]);
+    pprof.finish()
 }
 
 #[test]
-fn allocations_of_go_without_a_duration_get_a_hint() {
+fn the_allocations_in_successive_heap_files_of_go_count_once() {
     let server = Server::start(&[]);
     let url = format!("http://{}", server.http());
-    let has_hint = |(file, duration_nanos): (&str, i64)| {
-        let mut pprof = PprofWriter::new();
-        pprof.sample_type("alloc_space", "bytes");
-        pprof.period("space", "bytes", 524_288);
-        pprof.duration_nanos(duration_nanos);
-        let [name, file] = ["main", file].map(|text| pprof.string(text));
-        let function = pprof.function(name, name, file, 1);
-        let main = pprof.location(0, 0, &[(function, 1)], false);
-        pprof.sample(&[main], &[1 << 20], &[]);
-        run_at(&url, &["push", "-", "--service", "a"], &pprof.finish()).text().contains("?seconds=30")
+    let push = |kib: i64, vdso: u64, from: &str, more: &[&str]| {
+        let words = [&["push", "-", "--service", "a", "-o", "json", "--from", from], more].concat();
+        run_at(&url, &words, &heap_of_go(kib, vdso, 0))
     };
-    assert_eq!([("main.go", 0), ("main.go", 30_000_000_000), ("main.rs", 0)].map(has_hint), [true, false, false]);
+    let stored_kib = |kib: i64, vdso: u64, from: &str, more: &[&str]| {
+        let totals = push(kib, vdso, from, more).json()["totals"].clone();
+        assert_eq!(totals["memory:inuse_space:bytes:space:bytes"], 1 << 10);
+        totals["memory:alloc_space:bytes:space:bytes"].as_i64().unwrap_or(0) >> 10
+    };
+    assert_eq!(stored_kib(1000, 1, "now-50m", &[]), 1000);
+    assert_eq!(stored_kib(1060, 1, "now-45m", &["--until", "now-44m"]), 60);
+    assert_eq!(stored_kib(1030, 1, "now-48m", &[]), 0, "a late file");
+    assert_eq!(stored_kib(5000, 2, "now-42m", &[]), 5000, "another process");
+    push(1100, 1, "now-2h", &[]).failed(3, "--from now");
+    assert_eq!(stored_kib(1100, 1, "now-40m", &[]), 40, "a refused file does not count");
+    assert_eq!(stored_kib(1200, 1, "now-35m", &["--requests", "10"]), 1200, "a whole run");
+    assert_eq!(stored_kib(70, 1, "now-30m", &[]), 70, "a restart");
+    let stacks = run(&server, &["query", "a", "--type", "alloc_space", "--sums", "-o", "collapsed"]);
+    assert_eq!(stacks.text(), format!("main {}\n", 7370 << 10));
+}
+
+#[test]
+fn a_heap_fetched_with_seconds_has_only_allocations() {
+    let server = Server::start(&[]);
+    let words = ["push", "-", "--service", "a", "-o", "json", "--from", "now-1m"];
+    let stored = run_at(&format!("http://{}", server.http()), &words, &heap_of_go(5, 1, 30_000_000_000)).json();
+    assert_eq!(stored["totals"], json!({"memory:alloc_space:bytes:space:bytes": 5 << 10}));
+    assert!(stored["leftOut"].as_str().unwrap().contains("changes of the live heap"), "{stored}");
 }
 
 #[test]
@@ -167,7 +206,7 @@ fn files_with_too_many_stacks_keep_their_total() {
     let folded = (0..1000).map(|at| format!("main;work{at} 1\n"));
     for (service, lines) in [("perf", Vec::from_iter(perf)), ("folded", Vec::from_iter(folded))] {
         let ran = run_at(&url, &["push", "-", "--service", service], lines.concat().as_bytes());
-        assert!(ran.text().contains("left out: some of the lightest stacks"), "{ran:?}");
+        assert!(ran.text().contains("left out: details of 1 oversized profiles"), "{ran:?}");
         let stacks = run(&server, &["query", service, "-o", "collapsed"]);
         let values = stacks.text().lines().map(|line| line.rsplit_once(' ').unwrap().1.parse::<i64>().unwrap());
         assert_eq!(values.sum::<i64>(), 10_000_000_000, "{service}");

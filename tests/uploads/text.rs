@@ -17,7 +17,7 @@ fn folded_stacks_can_have_any_encoding_and_other_lines() {
     for (service, text, total) in [
         ("comment", "# austin: 3.3.0\n# interval: 10000\nmain;work 30\nmain;idle 12\n", 42 * SAMPLE),
         ("fraction", "main;work 29.5\nmain;idle 12.5\n", 42 * SAMPLE),
-        ("exponent", "main;work 3.1475e+09\nmain;idle 0\n", 3_147_500_000 * SAMPLE),
+        ("exponent", "main;work 3.1475e+05\nmain;idle 0\n", 314_750 * SAMPLE),
         ("last-line", "main;work 30\nmain;idle 12\nTotal: 42 samples\n", 42 * SAMPLE),
         ("differential", "main;work 1 30\nmain;idle 2 12\n", 42 * SAMPLE),
         ("table", "stack,count\nmain;work,30\n\"main;f<a, b>\",12\n", 42 * SAMPLE),
@@ -32,14 +32,16 @@ fn folded_stacks_can_have_any_encoding_and_other_lines() {
 }
 
 #[test]
-fn counts_that_would_need_thousands_of_cores_are_refused() {
+fn cpu_samples_that_would_need_thousands_of_cores_are_refused() {
     let server = flamestore_tests::Server::start(&[]);
     let push = |more: &str| {
-        let path = format!("/ingest?name=shop&from=now-10s&until=now{more}");
+        let path = format!("/ingest?name=shop.cpu{more}");
         server.client().post(&path, "text/plain", &[], b"shop;main;price 400400400\n").expect("an answer")
     };
-    let (status, text) = push("");
-    assert!(status == 422 && text.contains("--units nanoseconds"), "{text}");
+    for times in ["", "&from=now-10s&until=now"] {
+        let (status, text) = push(times);
+        assert!(status == 422 && text.contains("--units nanoseconds"), "{text}");
+    }
     assert_eq!(push("&units=nanoseconds").0, 200);
 }
 

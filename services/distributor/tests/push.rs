@@ -10,7 +10,7 @@ use flamestore_clock::{ManualClock, SeededRng};
 use flamestore_contract::{AnswerSender, Health, Ingester, Lookup, Presence, Pushed, PushedProfile, Query, Unlisted};
 use flamestore_distributor::{Distributor, DistributorMetrics, DistributorParts};
 use flamestore_formats::{Arrival, RawProfile};
-use flamestore_ingest::{Upload, UploadResult, UploadStore};
+use flamestore_ingest::{Snapshots, Upload, UploadResult, UploadStore};
 use flamestore_limits::{Limits, Overrides};
 use flamestore_memory::{Budget, DecodeBudget, RequestBudget};
 use flamestore_model::{Fault, FaultId, Kind, TenantId};
@@ -97,6 +97,7 @@ fn fixture_beside(dead_ingesters: usize, max_profiles: usize, limits: Limits) ->
         overrides: overrides.clone(),
         clock: clock.clone(),
         rng,
+        snapshots: Snapshots::default(),
     }));
     let local = LocalRoles::new("me", Budget::unlimited());
     local.ingester.set(role.clone());

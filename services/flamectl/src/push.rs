@@ -9,7 +9,8 @@ use bytes::Bytes;
 use clap::{Args, ValueEnum};
 use flamestore_formats::Format;
 use flamestore_formats::detect::is_gzip;
-use flamestore_formats::without_zstd;
+use flamestore_formats::without_zstd_or_lz4;
+use flamestore_model::labels::names;
 use flamestore_model::time::{HOUR_MS, MILLISECOND_NANOS};
 use flamestore_model::{FaultId, MillisRange, TimeRange, shell};
 use flamestore_pprof::Profile;
@@ -91,7 +92,7 @@ pub(crate) struct Push {
     #[arg(long, value_name = "HZ", value_parser = request::parse_rate)]
     sample_rate: Option<f64>,
 
-    /// Unit of the numbers in folded text, such as microseconds, if they are no sample counts.
+    /// Unit of the numbers in folded text, such as microseconds or cycles, if they are no sample counts.
     #[arg(long)]
     units: Option<String>,
 
@@ -210,9 +211,14 @@ fn push_one(sender: &Sender<'_>, args: &Push) -> Result<Stored, Failure> {
     if args.requests.is_some() && args.until.is_none() && pprof.as_ref().is_none_or(|pprof| pprof.time_nanos <= 0) {
         args.from.get_or_insert_with(|| "now".to_owned());
     }
-    let request = request::build(&args, name, format, is_gzip, times::now_nanos())?;
+    if format == Format::Pprof && covers_only_its_time(name, &args) {
+        args.labels.push((names::DELTA.to_owned(), "false".to_owned()));
+    }
+    let mut request = request::build(&args, name, format, is_gzip, times::now_nanos())?;
+    if pprof.as_ref().is_some_and(|pprof| pprof.duration_nanos == 0) {
+        request.changes.keep_duration();
+    }
     let start_ms = start_nanos(&request, pprof.as_ref()) / MILLISECOND_NANOS;
-    let is_cumulative = pprof.is_some_and(|pprof| counts_since_start(name, &pprof));
     let (extent, kept) = if has_more && format == Format::PerfScript {
         let stream = sender.bar.wrap_read(bytes.as_slice().chain(&mut input));
         let converted = Converted::of_perf(name, &request, stream, is_gzip)?;
@@ -228,7 +234,7 @@ fn push_one(sender: &Sender<'_>, args: &Push) -> Result<Stored, Failure> {
         let converted = args.requests.map(|_| Converted::of_file(&request, file.clone())).transpose()?;
         (converted.and_then(|converted| converted.extent()), sender.send_file(&request, format, &file)?)
     };
-    if kept.profiles == Some(0) {
+    if kept.profiles == Some(0) && !kept.assumed.cumulative {
         let why = if kept.left_out.is_empty() { "the file has no stack with a value" } else { &kept.left_out };
         return Err(Failure::nothing(format!("nothing was stored: {why}")));
     }
@@ -241,7 +247,7 @@ fn push_one(sender: &Sender<'_>, args: &Push) -> Result<Stored, Failure> {
             requests,
         )?;
     }
-    Ok(Stored { format, file_bytes: u64::MAX - input.limit(), start_ms, is_cumulative, kept })
+    Ok(Stored { format, file_bytes: u64::MAX - input.limit(), start_ms, kept })
 }
 
 /// Returns about the time at which the server stores a file. Only a pprof has a time of its own that counts.
@@ -250,15 +256,9 @@ fn start_nanos(request: &Request, pprof: Option<&Profile>) -> i64 {
     request.start_nanos.or(own).unwrap_or_else(times::now_nanos)
 }
 
-/// Go gives its allocations and waits a duration only if they are the difference of two snapshots. Datadog's profiler
-/// says that in the name of the file instead.
-fn counts_since_start(path: &str, pprof: &Profile) -> bool {
-    let is_delta = path.rsplit('/').next().is_some_and(|name| name.starts_with("delta-"));
-    let is_counter = |name: &str| ["alloc_space", "contentions"].contains(&name);
-    !is_delta
-        && pprof.duration_nanos == 0
-        && pprof.sample_types.iter().any(|of_type| is_counter(pprof.str(of_type.kind)))
-        && pprof.functions.iter().any(|function| pprof.str(function.filename).ends_with(".go"))
+/// Returns whether no other file has a part of its allocations or waits. Datadog's profiler says that in the name of the file.
+fn covers_only_its_time(path: &str, args: &Push) -> bool {
+    args.requests.is_some() || path.rsplit('/').next().is_some_and(|name| name.starts_with("delta-"))
 }
 
 /// The server marks the CPU time of py-spy as approximate, if it knows the sender.
@@ -273,9 +273,9 @@ fn is_of_py_spy(format: Format, start: &[u8]) -> bool {
 
 fn open(name: &str) -> io::Result<Box<dyn Read>> {
     if name == "-" {
-        return without_zstd(io::stdin().lock());
+        return without_zstd_or_lz4(io::stdin().lock());
     }
-    without_zstd(io::BufReader::new(File::open(name)?))
+    without_zstd_or_lz4(io::BufReader::new(File::open(name)?))
 }
 
 /// Returns the size of a file for the progress bar, or 0 if it is unknown.

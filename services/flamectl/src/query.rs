@@ -202,7 +202,7 @@ pub(crate) fn run(client: &Client, args: &Query, color: ColorChoice) -> Result<E
                 Ok::<_, Failure>(json::Tables { sums, means: means.transpose()? })
             };
             let mut by_name = tables(Naming::Names)?;
-            let labelled = by_name.has_anonymous().then(|| tables(Naming::Labels)).transpose()?;
+            let labelled = by_name.needs_labels().then(|| tables(Naming::Labels)).transpose()?;
             let has_means = by_name.means.as_ref().is_some_and(|means| means.quantity.is_some());
             note_sums(weights, has_means);
             if !has_means {

@@ -8,7 +8,7 @@ use async_trait::async_trait;
 use flamestore_bucket_config::DiskRules;
 use flamestore_contract::{AnswerSender, Health, Ingester, Lookup, Presence, Query, Unlisted};
 use flamestore_engine::{Engine, EngineParts, Evicted, Replayed, identity};
-use flamestore_ingest::{Upload, UploadResult, UploadStore};
+use flamestore_ingest::{Snapshots, Upload, UploadResult, UploadStore};
 use flamestore_memory::{MemoryUse, RequestBudget};
 use flamestore_model::{Fault, FaultId, Kind, TenantId};
 use flamestore_reads::{ReadMetrics, SharedReads};
@@ -100,7 +100,8 @@ async fn build(context: Arc<Context>) -> Result<Arc<dyn Component>, Fault> {
             engine.clone()
         }
     };
-    let uploads = UploadStore { ingester, overrides: context.overrides.clone(), clock, rng };
+    let uploads =
+        UploadStore { ingester, overrides: context.overrides.clone(), clock, rng, snapshots: Snapshots::default() };
     let shares_disk_with_bucket = config::shares_disk_with_bucket(&context, &bucket);
     let successor =
         Successor { context: context.clone(), engine: engine.clone(), lookups: lookups.clone(), bucket, me };

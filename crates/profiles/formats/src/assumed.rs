@@ -5,6 +5,8 @@ use flamestore_model::marks::{Mark, Marks};
 use flamestore_model::senders::{ASSUMED_CLOCK, ASSUMED_DURATION, ASSUMED_RATE};
 
 const MEASURED_MILLICORES: &str = "measured-millicores=";
+const EVENTS: &str = "events";
+const CUMULATIVE: &str = "cumulative";
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Assumed {
@@ -14,6 +16,10 @@ pub struct Assumed {
     pub duration: bool,
     /// The samples are stored as CPU time, but may be wall time.
     pub clock: bool,
+    /// The numbers are too large for samples, so they are stored as events.
+    pub events: bool,
+    /// The file counts from the start of its process, so only what earlier files lack is stored.
+    pub cumulative: bool,
     /// The faults of the profiler that has written the file.
     pub inexact: Marks,
     /// The CPU load that the process has measured itself, if its samples are inexact.
@@ -29,6 +35,8 @@ impl Assumed {
         self.rate_hz = self.rate_hz.or(other.rate_hz);
         self.duration |= other.duration;
         self.clock |= other.clock;
+        self.events |= other.events;
+        self.cumulative |= other.cumulative;
         self.inexact |= other.inexact;
         self.measured_millicores = self.measured_millicores.or(other.measured_millicores);
     }
@@ -54,7 +62,13 @@ impl Assumed {
     }
 
     fn words(self, rate: &str) -> String {
-        let all = [(self.duration, ASSUMED_DURATION), (self.rate_hz.is_some(), rate), (self.clock, ASSUMED_CLOCK)];
+        let all = [
+            (self.duration, ASSUMED_DURATION),
+            (self.rate_hz.is_some(), rate),
+            (self.clock, ASSUMED_CLOCK),
+            (self.events, EVENTS),
+            (self.cumulative, CUMULATIVE),
+        ];
         let guesses = all.into_iter().filter_map(|(is_assumed, word)| is_assumed.then_some(word));
         Vec::from_iter(guesses.chain(self.inexact.iter().map(|mark| mark.id))).join(",")
     }
@@ -64,6 +78,8 @@ impl Assumed {
             rate_hz: text.split(',').find_map(|part| part.strip_prefix("rate=")?.parse().ok()),
             duration: text.split(',').any(|part| part == ASSUMED_DURATION),
             clock: text.split(',').any(|part| part == ASSUMED_CLOCK),
+            events: text.split(',').any(|part| part == EVENTS),
+            cumulative: text.split(',').any(|part| part == CUMULATIVE),
             inexact: text.split(',').filter_map(Mark::with_id).collect(),
             measured_millicores: text.split(',').find_map(|part| part.strip_prefix(MEASURED_MILLICORES)?.parse().ok()),
         }
@@ -112,6 +128,7 @@ mod tests {
             ("name=a&from=now-10s&until=now", SPEEDSCOPE, "clock", None),
             ("name=a&format=cpuprofile&sampleRate=100", V8_WITHOUT_TIMES, "clock", Some("clock")),
             ("name=a&from=now-10s&until=now", NODE, "v8-clock", Some("v8-clock")),
+            ("name=a", "a;b 9000000000", "events", Some("duration")),
             ("name=a.wall", NODE, "", None),
         ] {
             let ingested = upload(query, body);

@@ -1,9 +1,15 @@
 //! pprof uploads, either directly in the body or in a form with an optional `sample_type_config`.
 
+mod counts;
+mod go;
+
 use std::collections::HashMap;
 
 use bytes::Bytes;
 use flamestore_model::Fault;
+use flamestore_model::labels::names;
+use flamestore_model::senders::SCOPE;
+use flamestore_pprof::encode::encode_profile;
 use flamestore_pprof::{Profile, Spy};
 use serde::Deserialize;
 
@@ -79,25 +85,50 @@ pub(crate) fn read(
     if pprof.is_empty() {
         return Ok(());
     }
-    let profile = flamestore_pprof::decode(pprof, upload.caps.max_profile_bytes).map_err(|fault| fault.at("pprof"))?;
+    let mut profile =
+        upload.caps.decode_pprof(pprof).map_err(|fault| fault.at("pprof"))?;
     // The samples of an SDK can have the labels of Datadog's tracer too.
     if matches!(upload.spy_name, "" | "unknown") && datadog::is_datadog_pprof(&profile) {
         return datadog::read_file(upload, profile, out);
     }
+    let has_sender = has_sender(upload);
+    if !has_sender && go::is_change_of_goroutines(&profile) {
+        return Err(Fault::unprocessable(
+            "pprof: the file has the change of the goroutines, and not their number: fetch it without ?seconds",
+        ));
+    }
+    let is_change = !has_sender && go::is_change_of_heap(&profile);
+    if is_change {
+        out.notes.gauge_changes += go::remove_live_heap(&mut profile);
+    }
+    let is_rewritten = is_change || counts::to_cpu_time(upload, &mut profile);
     let spy = spy(upload.spy_name, configs.as_ref());
     let name = profile_name(&profile, configs.as_ref());
     let mut labels = upload.labels(&name);
     // Unlike in other formats, the whole name is the service. It is discarded if the labels contain another service.
     labels.extend(upload.derived(crate::ingest::SERVICE_NAME, &upload.name.app));
+    if !has_sender && upload.name.label(names::DELTA) != Some("false") && go::counts_since_start(&profile) {
+        out.assumed.cumulative = true;
+        labels.retain(|(name, _)| name != names::DELTA);
+        labels.push((names::DELTA.to_owned(), "true".to_owned()));
+    }
     out.profiles.push(RawProfile {
         labels: labels.into(),
-        pprof: pprof.clone(),
+        pprof: if is_rewritten { encode_profile(&profile).into() } else { pprof.clone() },
         spy,
         arrival: upload.arrival(),
-        decoded: Some(Box::new(profile)),
+        decoded: (!is_rewritten).then(|| Box::new(profile)),
         identity,
     });
     Ok(())
+}
+
+/// Returns whether an SDK or an agent has sent the upload. Otherwise it is a file that somebody has saved.
+fn has_sender(upload: &Upload<'_>) -> bool {
+    let names_one = |spy: &str| !matches!(spy, "" | "unknown");
+    names_one(upload.spy_name)
+        || upload.name.label(names::SPY).is_some_and(names_one)
+        || upload.name.label(SCOPE).is_some()
 }
 
 fn spy(name: &str, configs: Option<&TypeConfigs>) -> Spy {

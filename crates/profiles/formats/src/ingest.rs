@@ -39,6 +39,8 @@ const PYTHON_PERIOD_NANOS: i64 = 1_000_000;
 const MAX_CORES: i64 = 2_000;
 /// A program can have more, but then its upload must state the rate.
 const MAX_WAITING_THREADS: i64 = 20_000;
+/// The counts of an upload without a duration must fit into this time.
+const UNSTATED_DURATION_NANOS: i64 = 60 * SECOND_NANOS;
 /// The label that distinguishes the event types of one recording.
 pub(crate) const PERF_EVENT: &str = "perf_event";
 
@@ -66,6 +68,8 @@ pub(crate) struct Upload<'a> {
     pub(crate) period_nanos: i64,
     /// The unit of the numbers in formats that have none.
     pub(crate) unit: Unit,
+    /// The unit as it was sent, if it is an event such as `cycles`.
+    pub(crate) event: Option<&'a str>,
     pub(crate) spy_name: &'a str,
     /// All of the application name is the service, even if it has dots.
     pub(crate) is_untyped: bool,
@@ -160,6 +164,7 @@ pub fn read(request: &IngestRequest<'_>) -> Result<Ingested, Fault> {
         requested_period_nanos: params.period_nanos,
         period_nanos: params.period_nanos.unwrap_or(DEFAULT_PERIOD_NANOS),
         unit: Unit::parse(&params.units),
+        event: suffix::event_of_units(&params.units),
         spy_name: &params.spy_name,
         is_untyped: params.ignores_suffix,
         default_type: suffix::of_units(&params.units),
@@ -230,6 +235,7 @@ impl Upload<'_> {
             requested_period_nanos: None,
             period_nanos: DEFAULT_PERIOD_NANOS,
             unit: Unit::Count,
+            event: None,
             spy_name: "",
             is_untyped: true,
             default_type: "cpu",
@@ -249,7 +255,7 @@ impl Upload<'_> {
     ) -> Result<(), Fault> {
         let max_bytes = self.caps.max_inflated_bytes;
         if format == Format::Pprof {
-            return match inflate::is_gzip_twice(body) || inflate::is_zstd(body) {
+            return match inflate::is_gzip_twice(body) || inflate::is_zstd(body) || inflate::is_lz4(body) {
                 true => form::read(
                     self,
                     &inflate::inflated(body, max_bytes, "the body")?,
@@ -391,45 +397,96 @@ impl Upload<'_> {
         self.name.label(name).is_none().then(|| (name.to_owned(), value.to_owned()))
     }
 
-    /// Adds a profile from stacks. The application name contains its type.
+    /// Adds a profile from stacks with numbers. The application name contains its type.
     fn push_stacks(
         &self,
         out: &mut Ingested,
-        read: impl FnOnce(&mut Stacks, &mut Notes) -> Result<(), Fault>,
+        read: impl Fn(&mut Stacks, &mut Notes) -> Result<(), Fault>,
     ) -> Result<(), Fault> {
         let (service, tree_type) = self.service_and_type()?;
-        let mut stacks = Stacks::new(&self.caps, tree_type.factor());
-        read(&mut stacks, &mut out.notes)?;
-        if tree_type.is_cpu_time() {
-            out.notes.add_idle(stacks.remove_idle_task());
+        if let Some(event) = self.counted_event(tree_type) {
+            return self.push_events(service, Some(event), out, read);
         }
-        self.check_counts(tree_type, stacks.total())?;
-        let mut labels = self.labels_with_service(tree_type.name, service);
+        let mut stacks = Stacks::new(&self.caps, tree_type.factor());
+        let mut notes = Notes::default();
+        read(&mut stacks, &mut notes)?;
+        if tree_type.is_cpu_time() {
+            notes.add_idle(stacks.remove_idle_task());
+        }
+        if let Err(fault) = self.check_counts(tree_type, stacks.total()) {
+            if self.named_type().is_some() {
+                return Err(fault);
+            }
+            drop(stacks);
+            out.assumed.events = true;
+            return self.push_events(service, None, out, read);
+        }
+        out.notes.add(&notes);
+        let labels = self.labels_with_service(tree_type.name, service);
         let assumed = Assumed { clock: self.assumes_clock(tree_type), ..self.assumed_for_counts(tree_type) };
         out.assumed.include(assumed);
+        self.push_timeless(&stacks, tree_type, labels, assumed, out)
+    }
+
+    /// Returns the event in `units`, if the numbers would otherwise be samples. `count` can mean both, so a type or a rate
+    /// makes it samples.
+    fn counted_event(&self, tree_type: TreeType) -> Option<&str> {
+        let event = self.event.filter(|_| tree_type.period == self.period_nanos)?;
+        let says_samples = self.named_type().is_some() || self.requested_period_nanos.is_some();
+        let is_plain = ["count", "counts"].iter().any(|word| event.eq_ignore_ascii_case(word));
+        (!(is_plain && says_samples)).then_some(event)
+    }
+
+    /// Adds the numbers unchanged, with the type that `perf script` has for events.
+    fn push_events(
+        &self,
+        service: &str,
+        event: Option<&str>,
+        out: &mut Ingested,
+        read: impl Fn(&mut Stacks, &mut Notes) -> Result<(), Fault>,
+    ) -> Result<(), Fault> {
+        let mut stacks = Stacks::new(&self.caps, 1);
+        read(&mut stacks, &mut out.notes)?;
+        let mut labels = self.labels_with_service(suffix::events().name, service);
+        labels.extend(event.and_then(|event| self.derived(PERF_EVENT, event)));
+        self.push_timeless(&stacks, suffix::events(), labels, Assumed::default(), out)
+    }
+
+    /// Adds a profile of a format that has no times.
+    fn push_timeless(
+        &self,
+        stacks: &Stacks,
+        tree_type: TreeType,
+        mut labels: Vec<(String, String)>,
+        assumed: Assumed,
+        out: &mut Ingested,
+    ) -> Result<(), Fault> {
         // Queries guess a missing duration.
         let duration = self.duration_nanos == 0 && self.name.label(INTERVAL_LABEL).is_none();
         self.add_label(Assumed { duration, ..assumed }, &mut labels);
-        self.push_tree(&stacks, tree_type, labels, Lasted::UNKNOWN, out)
+        self.push_tree(stacks, tree_type, labels, Lasted::UNKNOWN, out)
     }
 
-    /// Refuses counts of samples that no machine can have taken in the time of the upload. Pyroscope's clients state their rate,
+    /// Fails for counts of samples that no machine can have taken in the time of the upload. Pyroscope's clients state their rate,
     /// and may send the sum of a fleet.
     fn check_counts(&self, tree_type: TreeType, total_nanos: i64) -> Result<(), Fault> {
-        let Some(threads) = total_nanos.checked_div(self.duration_nanos) else { return Ok(()) };
+        let has_duration = self.duration_nanos > 0;
+        let duration_nanos = if has_duration { self.duration_nanos } else { UNSTATED_DURATION_NANOS };
+        let threads = total_nanos / duration_nanos;
         let is_of_client = self.requested_period_nanos.is_some() && !self.marks_assumed;
+        let max_waiting = if has_duration { MAX_WAITING_THREADS } else { MAX_CORES };
         let is_possible = match tree_type.is_cpu_time() {
             true => threads <= MAX_CORES || is_of_client || matches!(self.unit, Unit::Time(_)),
-            false => threads <= MAX_WAITING_THREADS || self.assumed_for_counts(tree_type).rate_hz.is_none(),
+            false => threads <= max_waiting || self.assumed_for_counts(tree_type).rate_hz.is_none(),
         };
         if is_possible {
             return Ok(());
         }
         Err(Fault::unprocessable(format!(
-            "the numbers are too large for samples: they would keep {threads} threads busy for {} s. If they are times, name their \
-             unit, as in units=nanoseconds (flamectl: --units nanoseconds). If they are cycles of perf, send what \
-             `perf script` prints. If they are samples, send the right sampleRate, from and until",
-            self.duration_nanos as f64 / SECOND_NANOS as f64
+            "the numbers are too large for samples: they would keep {threads} threads busy for {} s. If they are times or \
+             events, name their unit, as in units=nanoseconds or units=cycles (flamectl: --units nanoseconds). If they are \
+             samples, send the right sampleRate, from and until",
+            duration_nanos as f64 / SECOND_NANOS as f64
         )))
     }
 
@@ -602,6 +659,31 @@ mod tests {
     }
 
     #[test]
+    fn cycles_and_other_events_are_stored_as_they_are() {
+        const CYCLES: &str = "a 1409508518000";
+        let stored = |query: &str, body| {
+            let pairs = Vec::from_iter(query.split('&').filter_map(|pair| pair.split_once('=')));
+            let profile = with_parameters(&pairs, body);
+            (folded(&profile), profile.label(PERF_EVENT).map(str::to_owned))
+        };
+        for (query, body, event) in [
+            ("name=svc", CYCLES, None),
+            ("name=svc&sampleRate=99", CYCLES, None),
+            ("name=svc&from=now-1h&until=now", CYCLES, None),
+            ("name=svc.cpu&units=cycles", CYCLES, Some("cycles")),
+            ("name=svc&units=page-faults", "a 3", Some("page-faults")),
+            ("name=svc&units=count", "a 3", Some("count")),
+        ] {
+            let expected = (format!("svc perf:events:count:: {body}"), event.map(str::to_owned));
+            assert_eq!(stored(query, body), expected, "{query}");
+        }
+        for query in ["name=svc.cpu&units=count", "name=svc&units=count&sampleRate=100", "name=svc&units=Samples"] {
+            assert!(stored(query, "a 3").0.ends_with("cpu:nanoseconds a 30000000"), "{query}");
+        }
+        assert_eq!(stored("name=svc.alloc_objects&units=things", "a 3").0, "svc memory:alloc_objects:count:: a 3");
+    }
+
+    #[test]
     fn a_request_has_a_duration_only_if_it_has_both_ends() {
         for (from, until, seconds) in
             [("now-1m", "now-45s", 15), ("now-1m", "", 0), ("", "now", 0), ("now", "now-1m", 0)]
@@ -743,7 +825,7 @@ mod tests {
 
     #[test]
     fn too_many_samples_are_rejected() {
-        let body: String = (0..16_001).map(|i| format!("f{i} 1\n")).collect();
+        let body: String = (0..=crate::caps::MAX_READ_SAMPLES).map(|i| format!("f{i} 1\n")).collect();
         let fault = ingest_text("svc", "", &body).unwrap_err();
         assert_eq!(fault.discard, Some(flamestore_model::Discard::SamplesLimit));
     }

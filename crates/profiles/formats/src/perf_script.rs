@@ -3,6 +3,7 @@
 //! The format follows the manual page perf-script(1) and actual output. Each event starts with a line that has the
 //! command, process, time, period and event name. One indented line per frame follows, the leaf first, and then an
 //! empty line. Time and period may be missing. Without `perf record -g`, the only frame is on the first line.
+//! With `2>&1`, the messages of perf are between any of these lines.
 
 mod demangled;
 pub(crate) mod parts;
@@ -24,6 +25,8 @@ use crate::suffix::{self, TreeType};
 
 /// Maximum number of event types of one recording. Usual recordings have a few.
 const MAX_EVENTS: usize = 256;
+/// Maximum number of lines with messages before the first event, if the format is detected.
+const MAX_FIRST_MESSAGES: usize = 1000;
 /// The name of events without a name.
 const NAMELESS: &str = "samples";
 
@@ -50,15 +53,31 @@ struct Header<'a> {
     frame: Option<&'a str>,
 }
 
-/// Returns whether text starts like the output of `perf script`. Its header may be long.
+/// Returns whether text starts like the output of `perf script`. Its header may be long. After messages, an event needs a time
+/// and a frame, because lines of logs can look like events.
 pub(crate) fn is_start(text: &[u8]) -> bool {
-    let mut lines = text.split(|b| *b == b'\n').filter(|line| !line.starts_with(b"#") && !line.trim_ascii().is_empty());
-    lines.next().is_some_and(|line| header(&String::from_utf8_lossy(line.get(..4096).unwrap_or(line))).is_some())
+    let lines = text.split(|b| *b == b'\n').filter(|line| !line.starts_with(b"#") && !line.trim_ascii().is_empty());
+    let lines = lines.take(MAX_FIRST_MESSAGES).map(|line| line.get(..4096).unwrap_or(line));
+    let mut lines = lines.take_while(|line| !line.contains(&0)).map(String::from_utf8_lossy).peekable();
+    if lines.peek().is_some_and(|first| header(first).is_some()) {
+        return true;
+    }
+    while let Some(line) = lines.next() {
+        if may_be_header(&line)
+            && let Some(header) = header(&line)
+            && header.nanos.is_some()
+            && (header.frame.is_some() || lines.peek().is_some_and(|next| frame(next).is_some()))
+        {
+            return true;
+        }
+    }
+    false
 }
 
 /// Converts each event type to a profile. If the application name has a type that is no time, samples are counted.
 ///
-/// Errors: `Unprocessable` with the number of a line that is neither an event nor a frame.
+/// Other lines are skipped and counted. Errors: `Unprocessable` if there are only such lines, or if they are the majority from
+/// the first event on.
 pub(crate) fn read(upload: &Upload<'_>, text: &[u8], out: &mut Ingested) -> Result<(), Fault> {
     let text = String::from_utf8_lossy(text);
     let (service, named) = upload.service_and_type()?;
@@ -73,7 +92,7 @@ pub(crate) fn read(upload: &Upload<'_>, text: &[u8], out: &mut Ingested) -> Resu
     let is_alone = events.len() == 1 && !upload.counts_only;
     for mut event in events {
         let tree_type: TreeType = match weight(&event.name).map(|weight| weight.quantity) {
-            Some(Quantity::Events) => suffix::plain("perf", "events", "count"),
+            Some(Quantity::Events) => suffix::events(),
             Some(Quantity::OffCpuTime) => suffix::plain("off_cpu", "off_cpu", "nanoseconds"),
             Some(Quantity::CpuTime) | None => named,
         };
@@ -102,6 +121,7 @@ fn events<W: Fn(Option<i64>) -> i64>(
     let mut events: Vec<Event<W>> = Vec::new();
     let mut names = Demangled::new(caps.max_inflated_bytes);
     let mut open: Option<Sample<'_>> = None;
+    let mut tally = LineTally::default();
     for (number, line) in text.lines().enumerate().filter(|(_, line)| !line.starts_with('#')) {
         if line.trim().is_empty() {
             close(&mut events, &mut names, open.take());
@@ -111,6 +131,7 @@ fn events<W: Fn(Option<i64>) -> i64>(
             && let Some(sample) = open.as_mut().filter(|sample| !sample.is_whole)
             && !(may_be_header(line) && header(line).is_some())
         {
+            tally.read += 1;
             sample.lacks_addresses |= sample.frames.is_empty() && frame(line).is_none();
             match if sample.lacks_addresses { frame_without_address(line) } else { frame(line) } {
                 Some(frame) => sample.frames.push(frame),
@@ -118,18 +139,18 @@ fn events<W: Fn(Option<i64>) -> i64>(
             }
             continue;
         }
-        close(&mut events, &mut names, open.take());
         if let Some(record) = record(line) {
+            close(&mut events, &mut names, open.take());
             notes.samples_lost += lost(record);
             continue;
         }
-        let header = header(line).ok_or_else(|| {
-            let shown: String = line.trim().chars().take(60).collect();
-            Fault::unprocessable(format!(
-                "perf script, line {}: {shown:?} is neither an event nor a frame: send what `perf script` prints without -F",
-                number + 1
-            ))
-        })?;
+        // The frames of the open sample can continue after a message.
+        let Some(header) = header(line) else {
+            tally.skip(number, line);
+            continue;
+        };
+        tally.read += 1;
+        close(&mut events, &mut names, open.take());
         let event = match events.iter().position(|known| known.name == header.event) {
             Some(known) => known,
             None if events.len() == MAX_EVENTS => {
@@ -155,12 +176,48 @@ fn events<W: Fn(Option<i64>) -> i64>(
             lacks_addresses: false,
         });
     }
+    notes.lines_without_count += tally.skipped()?;
     match open {
         // Its callers are missing, so its value would go to a wrong stack.
         Some(sample) if !sample.is_whole && ends_in_a_frame(text) => notes.samples_cut += 1,
         open => close(&mut events, &mut names, open),
     }
     Ok(events)
+}
+
+/// The numbers of lines that are events or frames, and of the others.
+#[derive(Default)]
+struct LineTally<'a> {
+    read: u64,
+    skipped_at_start: u64,
+    skipped_later: u64,
+    /// The last skipped line, and its index.
+    example: (&'a str, usize),
+}
+
+impl<'a> LineTally<'a> {
+    fn skip(&mut self, index: usize, line: &'a str) {
+        self.example = (line, index);
+        if self.read == 0 {
+            self.skipped_at_start += 1;
+        } else {
+            self.skipped_later += 1;
+        }
+    }
+
+    fn skipped(&self) -> Result<u64, Fault> {
+        let skipped = self.skipped_at_start + self.skipped_later;
+        if skipped == 0 || (self.read > 0 && self.skipped_later <= self.read) {
+            return Ok(skipped);
+        }
+        let (line, index) = self.example;
+        let shown: String = line.trim().chars().take(60).collect();
+        Err(Fault::unprocessable(format!(
+            "perf script: most lines are neither events nor frames, such as line {}: {shown:?}: send what `perf script` prints \
+             without -F, and without its standard error",
+            index + 1
+        )))
+    }
 }
 
 /// Returns whether the text ends in the middle of a frame: the frame before it has a binary, and it has none.
@@ -489,8 +546,23 @@ my server 12688 [003] 6544039.0: cycles:u:
         for text in ["", "hello", "a;b 3\n", "# only a comment\n", "{}", "12.5: cycles:\n", "\t401136 main (x)\n"] {
             assert!(!is_start(text.as_bytes()), "{text:?}");
         }
-        let fault = events(&format!("{TEXT}\nnonsense\n")).unwrap_err();
-        assert!(fault.message.contains("line 14"), "{fault}");
+        assert!(!is_start(b"started\nshop 12 1.5: warning: the disk is full\nstopped\n"));
+        let fault = events(&format!("{TEXT}\n{}", "nonsense\n".repeat(10))).unwrap_err();
+        assert!(fault.message.contains("line 23"), "{fault}");
+        assert!(events("nonsense\n").is_err());
+    }
+
+    #[test]
+    fn messages_of_perf_are_skipped_and_counted_wherever_they_are() {
+        let first =
+            "build id event received for /opt/sim: 8b3d33f3 [20]\n  size                             128\n".repeat(20);
+        let message = "no symbols found in /usr/bin/dash, maybe install a debug package?\n";
+        let event = "sim 42 100.5: 7 cpu-clock: \n\t  1234 work+0x14 (/opt/sim)\n";
+        let caller = "\t  1100 main+0x20 (/opt/sim)\n\n";
+        let text = [&first, event, caller, message, event, message, caller].concat();
+        let ingested = crate::testing::ingest_text("svc", "", &text).unwrap();
+        assert!(crate::testing::folded(&ingested.profiles[0]).ends_with(" sim;main;work 14"));
+        assert_eq!(ingested.notes.lines_without_count, 42);
     }
 
     proptest! {

@@ -49,6 +49,18 @@ pub(crate) fn of_units(units: &str) -> &'static str {
     }
 }
 
+/// Returns the event that `units` names, such as `cycles`: any unit that is no time, no size, no samples and no type.
+pub(crate) fn event_of_units(units: &str) -> Option<&str> {
+    let units = units.trim();
+    let is_samples = ["", "sample", "samples"].iter().any(|word| units.eq_ignore_ascii_case(word));
+    (!is_samples && Unit::parse(units) == Unit::Count && of_units(units) == "cpu").then_some(units)
+}
+
+/// Counts of cycles, page faults or other events.
+pub(crate) fn events() -> TreeType {
+    plain("perf", "events", "count")
+}
+
 /// Returns the error for an unknown suffix. A guess could store values with a wrong unit.
 pub(crate) fn unknown(app: &str, suffix: &str) -> Fault {
     Fault::of(

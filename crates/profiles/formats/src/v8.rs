@@ -87,6 +87,35 @@ struct CpuNode<'a> {
     /// Older versions write this instead of `children`.
     #[serde(default)]
     parent: Option<Index>,
+    #[serde(default, deserialize_with = "or_missing")]
+    position_ticks: Vec<LineTicks>,
+}
+
+/// The samples that a node itself has in one line of its script, from 1.
+#[derive(Deserialize)]
+struct LineTicks {
+    line: Index,
+    ticks: Index,
+}
+
+impl CpuNode<'_> {
+    /// Divides the value of the node among its lines, by their samples. Hits without a line get the line 0.
+    fn values_by_line(&self, value: i64) -> Vec<(u32, i64)> {
+        let with_line: i128 = self.position_ticks.iter().map(|it| i128::from(it.ticks.0)).sum();
+        let all = with_line.max(i128::from(self.hit_count.0 as u32)).max(1);
+        let mut lines = Vec::new();
+        let mut ticks = 0;
+        let mut given = 0;
+        for one in &self.position_ticks {
+            ticks += i128::from(one.ticks.0);
+            let so_far = (i128::from(value) * ticks / all) as i64;
+            lines.push((one.line.0, so_far - given));
+            given = so_far;
+        }
+        lines.push((0, value - given));
+        lines.retain(|(_, value)| *value > 0);
+        lines
+    }
 }
 
 #[derive(Deserialize)]
@@ -107,10 +136,12 @@ impl CallFrame<'_> {
         self.function_name.as_ref().map(|name| &*name.0).filter(|name| !name.is_empty()).unwrap_or(ANONYMOUS)
     }
 
-    fn stack_frame(&self, stacks: &mut Stacks) -> StackFrame<'_> {
+    /// `line` is 0 if it is unknown.
+    fn stack_frame(&self, line: u32, stacks: &mut Stacks) -> StackFrame<'_> {
         let file = self.url.0.strip_prefix("file://").unwrap_or(&self.url.0);
         let start_line = self.line_number.as_ref().map_or(0, |line| (line.0 + 1.0) as u32);
-        StackFrame { name: self.name().as_bytes(), source: stacks.source(file, "", 0).starting_at(start_line) }
+        let line = if file.is_empty() { 0 } else { line };
+        StackFrame { name: self.name().as_bytes(), source: stacks.source(file, "", line).starting_at(start_line) }
     }
 }
 
@@ -149,6 +180,7 @@ impl<'a> CpuProfile<'a> {
                 self_time: node.self_time,
                 children: Vec::new(),
                 parent: None,
+                position_ticks: Vec::new(),
             })
             .collect();
         self.is_rounded = self.start_time.0.fract() == 0.0 && self.end_time.0.fract() == 0.0;
@@ -331,7 +363,7 @@ pub(crate) fn read_cpu(
                     "cpuprofile: a stack has more than {MAX_DEPTH} frames, or calls itself in a circle"
                 )));
             }
-            frames.push(node.call_frame.stack_frame(&mut stacks));
+            frames.push(node.call_frame.stack_frame(0, &mut stacks));
             next = callers.get(at).copied().flatten();
         }
         // Samples of the root itself keep it as their only frame.
@@ -342,12 +374,16 @@ pub(crate) fn read_cpu(
             notes.add_idle(value);
             continue;
         }
-        let node = if frames.is_empty() {
-            stacks.under(&[], synthetic::NO_STACK.as_bytes())
-        } else {
-            stacks.stack(frames.iter().rev().copied())
+        let Some(node) = profile.nodes.get(leaf) else {
+            let stack = stacks.under(&[], synthetic::NO_STACK.as_bytes());
+            stacks.add(stack, value);
+            continue;
         };
-        stacks.add(node, value);
+        for (line, value) in node.values_by_line(value) {
+            frames[0] = node.call_frame.stack_frame(line, &mut stacks);
+            let stack = stacks.stack(frames.iter().rev().copied());
+            stacks.add(stack, value);
+        }
     }
     Ok(CpuStacks { stacks, lasted, assumed, clock })
 }
@@ -371,7 +407,7 @@ pub(crate) fn read_heap(body: &[u8], caps: &DecodeLimits) -> Result<Stacks, Faul
         callers.truncate(depth.saturating_sub(usize::from(has_root)));
         let bytes = bytes.0.max(0.0).round() as i64;
         if !is_root || bytes > 0 {
-            let frame = call_frame.stack_frame(&mut stacks);
+            let frame = call_frame.stack_frame(0, &mut stacks);
             let own = stacks.under(&callers, frame);
             stacks.add(own, bytes);
             if !is_root {
@@ -417,6 +453,25 @@ mod tests {
             let ingested = crate::testing::ingest_text("svc", format, &file).unwrap();
             assert_eq!(crate::testing::sources(&ingested.profiles[0]), ["run|node:timers|0|", "run|/app/a.js|0|"]);
         }
+    }
+
+    #[test]
+    fn the_time_of_a_function_is_divided_among_its_sampled_lines() {
+        let by_line = |hits: u32, ticks: &str| {
+            let frame = r#""callFrame":{"functionName":"run","url":"file:///app/a.js","lineNumber":4}"#;
+            let file =
+                format!(r#"{{"nodes":[{{"id":1,{frame},"hitCount":{hits},"positionTicks":{ticks}}}],"endTime":1}}"#);
+            let ingested = crate::testing::ingest_text("svc", "cpuprofile", &file).unwrap();
+            let profile = flamestore_pprof::decode(&ingested.profiles[0].pprof, 0).unwrap();
+            let leaves =
+                profile.samples.iter().map(|sample| profile.locations[profile.locations_of(sample)[0] as usize]);
+            let lines = leaves.map(|leaf| profile.lines[leaf.first_line as usize].line);
+            Vec::from_iter(lines.zip(profile.values.iter().copied()))
+        };
+        let ticks = r#"[{"line":7,"ticks":2},{"line":9,"ticks":1}]"#;
+        assert_eq!(by_line(3, ticks), [(7, 666), (9, 334)]);
+        assert_eq!(by_line(4, ticks), [(7, 500), (9, 250), (0, 250)]);
+        assert_eq!(by_line(3, "null"), [(0, 1000)]);
     }
 
     type Folded = Vec<(String, i64)>;

@@ -4,12 +4,15 @@ use std::sync::Arc;
 
 use flamestore_clock::{Clock, Rng};
 use flamestore_contract::{Ingester, Pushed};
+use flamestore_formats::RawProfile;
 use flamestore_limits::Overrides;
 use flamestore_memory::RequestBudget;
 use flamestore_model::{Fault, FaultId, Kind, TenantId};
+use flamestore_pprof::encode::encode_profile;
 
 use crate::prepare::{PreparedProfile, Preparer};
 use crate::size::check_total;
+use crate::snapshots::{Newest, Snapshots, is_cumulative};
 use crate::upload::{Upload, UploadResult};
 
 pub struct UploadStore {
@@ -17,6 +20,7 @@ pub struct UploadStore {
     pub overrides: Arc<Overrides>,
     pub clock: Arc<dyn Clock>,
     pub rng: Arc<dyn Rng>,
+    pub snapshots: Snapshots,
 }
 
 impl UploadStore {
@@ -36,7 +40,7 @@ impl UploadStore {
         let (mut profiles, mut accepted) = (Vec::new(), Vec::new());
         // The distributor has only checked declared sizes. A call can have several pushes, each with ascending indexes.
         let (mut push_bytes, mut last_index) = (0, 0);
-        for (at, (upload, result)) in uploads.into_iter().zip(&mut results).enumerate() {
+        for (at, (mut upload, result)) in uploads.into_iter().zip(&mut results).enumerate() {
             if at > 0 {
                 // A push with many small profiles can take seconds. Other tasks of this thread must not wait that long.
                 tokio::task::yield_now().await;
@@ -45,16 +49,21 @@ impl UploadStore {
             if index <= std::mem::replace(&mut last_index, index) {
                 push_bytes = 0;
             }
-            let prepared = match check_total(push_bytes, &limits) {
-                Ok(()) => preparer.prepare(upload, &mut result.report).await,
-                Err(fault) => Err(fault),
+            let mut newest = None;
+            let prepare = async {
+                check_total(push_bytes, &limits)?;
+                if is_cumulative(&upload.profile) {
+                    newest = self.subtract_stored(tenant, &mut upload.profile, &preparer).await?;
+                }
+                preparer.prepare(upload, &mut result.report).await
             };
+            let prepared = prepare.await;
             let inflated_bytes = result.report.received.map_or(0, |received| received.inflated_bytes as usize);
             push_bytes += prepared.as_ref().ok().and_then(|prepared| prepared.divided_bytes).unwrap_or(inflated_bytes);
             match prepared {
                 Ok(PreparedProfile { parts, reservation, left_out, .. }) => {
                     result.left_out = left_out;
-                    accepted.push((at, parts.len(), reservation));
+                    accepted.push((at, parts.len(), newest, reservation));
                     profiles.extend(parts);
                 }
                 // There is no memory. Nothing has been stored yet, so all uploads can be sent again.
@@ -67,8 +76,11 @@ impl UploadStore {
         drop(turn);
         let stored = if profiles.is_empty() { Vec::new() } else { self.ingester.push(tenant, profiles).await };
         let mut of_parts = stored.into_iter();
-        for (at, parts, _reservation) in accepted {
+        for (at, parts, newest, _reservation) in accepted {
             let Some(stored) = of_parts.by_ref().take(parts).reduce(together) else { continue };
+            if let (Ok(_), Some(newest)) = (&stored, newest) {
+                self.snapshots.remember(newest);
+            }
             match stored {
                 Ok(Pushed::Stored) => {}
                 Ok(Pushed::StoredWithout(labels)) => results[at].left_out.dropped_labels.insert_all(labels.names()),
@@ -77,6 +89,28 @@ impl UploadStore {
             }
         }
         results
+    }
+
+    /// Leaves in a file that counts from the start of its process what the stored files of that process lack.
+    async fn subtract_stored(
+        &self,
+        tenant: &TenantId,
+        upload: &mut RawProfile,
+        preparer: &Preparer<'_>,
+    ) -> Result<Option<Newest>, Fault> {
+        upload.decoded = None;
+        let (mut profile, _, _decoding) = preparer.decode(upload.pprof.clone()).await?;
+        let bytes = profile.held_bytes();
+        let snapshots = self.snapshots.clone();
+        let tenant = tenant.clone();
+        let labels = upload.labels.clone();
+        let subtract = move || {
+            let newest = snapshots.subtract(tenant, &labels, &mut profile);
+            ((newest, encode_profile(&profile)), 0)
+        };
+        let ((newest, pprof), _) = preparer.request_budget.work(2 * bytes, subtract).await?;
+        upload.pprof = pprof.into();
+        Ok(newest)
     }
 }
 

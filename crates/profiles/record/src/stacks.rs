@@ -59,7 +59,7 @@ pub(crate) struct Row {
 #[derive(Debug, Clone, Default)]
 pub struct Stacks {
     /// Types and units.
-    columns: Vec<(String, String)>,
+    pub(crate) columns: Vec<(String, String)>,
     period_type: (String, String),
     period: i64,
     pub(crate) start_nanos: i64,
@@ -169,8 +169,7 @@ impl Stacks {
 
     /// Returns the index and the name of each column that Go counts from the start of the process.
     pub(crate) fn cumulative_columns(&self) -> Vec<(usize, String)> {
-        let is_cumulative = |kind: &str| matches!(kind, "alloc_objects" | "alloc_space" | "contentions" | "delay");
-        self.columns.iter().map(|(kind, _)| kind.clone()).enumerate().filter(|(_, kind)| is_cumulative(kind)).collect()
+        flamestore_pprof::counters::cumulative_columns(self)
     }
 
     /// Adds a later profile with the same columns. Levels are those of the later one.

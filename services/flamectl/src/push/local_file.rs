@@ -14,15 +14,13 @@ use indicatif::ProgressBar;
 use super::convert::Converted;
 use super::detect::Choice;
 use super::send::Sender;
+use super::stored::READ_AS_EVENTS;
 use super::{MAX_FILE_BYTES, Push, START_BYTES, open, push_one, request};
 use crate::client::Client;
 use crate::debuginfo::{UnnamedBinary, unnamed_binaries};
 use crate::failure::Failure;
 use crate::times;
 
-/// Five million samples in one stack are rather a time, as `flamectl query -o collapsed` writes it. The server can tell that
-/// only from a duration, which such a file lacks.
-const MAX_STACK_NANOS: i64 = 50_000_000 * MILLISECOND_NANOS;
 const DIFF_BASE_LABEL: &str = "pprof::base";
 /// The start of the comment in a pprof that was saved from a partial answer.
 const INCOMPLETE: &[u8] = b"incomplete: lacks ";
@@ -39,7 +37,7 @@ pub(crate) struct FileOptions {
     #[arg(long, value_name = "HZ", value_parser = request::parse_rate, help_heading = HEADING)]
     sample_rate: Option<f64>,
 
-    /// Unit of the numbers in folded text, such as microseconds, if they are no sample counts.
+    /// Unit of the numbers in folded text, such as microseconds or cycles, if they are no sample counts.
     #[arg(long, help_heading = HEADING)]
     units: Option<String>,
 }
@@ -111,10 +109,6 @@ impl LocalFile {
         };
         let converted = converted.map_err(|failure| failure.at(name))?;
         for profile in converted.profiles.values() {
-            if converted.assumed.rate_hz.is_some() && profile.values.iter().any(|nanos| *nanos > MAX_STACK_NANOS) {
-                let advice = "name their unit, as in --units nanoseconds, or give --sample-rate";
-                return Err(Failure::usage(format!("{name}: its numbers are too large for samples: {advice}")));
-            }
             file.duration_ms = file.duration_ms.max(profile.duration_nanos / MILLISECOND_NANOS);
             profile.str(profile.default_sample_type).clone_into(&mut file.default_sample_type);
             file.binaries.extend(unnamed_binaries(profile));
@@ -162,6 +156,7 @@ impl LocalFile {
         let kept = push_one(&sender, &args).map_err(|failure| failure.at(name))?.kept;
         let rate =
             kept.assumed.rate_hz.map(|hz| format!("{name} has no rate, so {hz} Hz is assumed: see --sample-rate"));
+        let events = kept.assumed.events.then(|| format!("{name}: {READ_AS_EVENTS}"));
         let left_out = (!kept.left_out.is_empty()).then(|| format!("{name}: left out: {}", kept.left_out));
         let load = kept.assumed.measured_load().map(|load| format!("{name}: {load}"));
         let difference = self.is_difference.then(|| {
@@ -169,6 +164,6 @@ impl LocalFile {
         });
         let incomplete =
             self.is_incomplete.then(|| format!("{name} is incomplete: it was saved from a partial answer"));
-        Ok(rate.into_iter().chain(difference).chain(incomplete).chain(load).chain(left_out).collect())
+        Ok(rate.into_iter().chain(events).chain(difference).chain(incomplete).chain(load).chain(left_out).collect())
     }
 }

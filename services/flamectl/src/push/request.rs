@@ -36,6 +36,11 @@ pub(crate) struct Changes {
 }
 
 impl Changes {
+    /// A file of Go with a duration is a difference. If a file has none, the server takes that of the request.
+    pub(crate) fn keep_duration(&mut self) {
+        self.until_nanos = None;
+    }
+
     pub(crate) fn apply(&self, mut file: Vec<u8>) -> Result<Vec<u8>, Failure> {
         if let Some(from) = self.from_nanos {
             let duration = self.until_nanos.map(|until| until.saturating_sub(from).max(0));

@@ -11,12 +11,12 @@ use serde_json::{Value, json};
 
 use crate::client::Kept;
 
+pub(super) const READ_AS_EVENTS: &str = "the numbers are too large for samples, so they count as events, such as cycles (for times, give --units nanoseconds)";
+
 pub(super) struct Stored {
     pub(super) format: Format,
     pub(super) file_bytes: u64,
     pub(super) start_ms: i64,
-    /// It has counters that may have run since the start of the process.
-    pub(super) is_cumulative: bool,
     pub(super) kept: Kept,
 }
 
@@ -27,7 +27,7 @@ impl Stored {
             "format": self.format.word(),
             "bytes": self.file_bytes,
             "totals": self.totals(),
-            "assumed": {"sampleRate": self.kept.assumed.rate_hz, "duration": self.kept.assumed.duration, "clock": self.kept.assumed.clock},
+            "assumed": {"sampleRate": self.kept.assumed.rate_hz, "duration": self.kept.assumed.duration, "clock": self.kept.assumed.clock, "events": self.kept.assumed.events},
             "marks": Vec::from_iter(self.kept.assumed.inexact.iter()),
             "measuredCores": self.kept.assumed.measured_millicores.map(|millicores| millicores as f64 / 1e3),
             "leftOut": self.kept.left_out,
@@ -65,11 +65,13 @@ impl fmt::Display for Stored {
         if self.kept.assumed.clock {
             f.write_str("; the file does not tell CPU time from wall time (give --type cpu or --type wall)")?;
         }
-        if self.is_cumulative {
+        if self.kept.assumed.events {
+            write!(f, "; {READ_AS_EVENTS}")?;
+        }
+        if self.kept.assumed.cumulative {
             f.write_str(
-                "; Go counts allocations and waits since its start, so several such files count them repeatedly",
+                "; Go counts allocations and waits since its start, so later files of this process add only their gain",
             )?;
-            f.write_str(" (fetch them with ?seconds=30)")?;
         }
         if !self.kept.left_out.is_empty() {
             write!(f, "; left out: {}", self.kept.left_out)?;

@@ -19,8 +19,14 @@ pub(crate) struct Tables {
 }
 
 impl Tables {
-    pub(crate) fn has_anonymous(&self) -> bool {
-        self.sums.table.rows.iter().any(|row| row.name == ANONYMOUS)
+    /// Returns whether the JSON needs the same tables with labels.
+    pub(crate) fn needs_labels(&self) -> bool {
+        self.sums.table.rows.iter().any(|row| self.is_listed_by_file(&row.name))
+    }
+
+    /// Scripts that read a service expect one row for each name.
+    fn is_listed_by_file(&self, name: &str) -> bool {
+        name == ANONYMOUS || self.sums.selection.file.is_some()
     }
 
     fn functions(&self) -> Vec<Value> {
@@ -39,24 +45,25 @@ impl Tables {
         self.sums.table.rows.iter().map(function).collect()
     }
 
-    /// Like [`Tables::functions`], with a row for each anonymous function of the same selection with labels.
-    fn functions_with_anonymous_of(&self, labelled: &Tables) -> Vec<Value> {
+    /// Like [`Tables::functions`], with the rows of the same selection with labels for the functions that are listed by file.
+    fn functions_by_file(&self, labelled: &Tables) -> Vec<Value> {
         let names: HashSet<&str> = self.sums.table.rows.iter().map(|row| &*row.name).collect();
-        let mut functions = self.functions();
-        functions.retain(|function| function["name"] != ANONYMOUS);
+        let rows = self.sums.table.rows.iter().zip(self.functions());
+        let mut functions =
+            Vec::from_iter(rows.filter(|(row, _)| !self.is_listed_by_file(&row.name)).map(|(_, it)| it));
         for (row, mut function) in labelled.sums.table.rows.iter().zip(labelled.functions()) {
             match split_label(&row.name) {
                 // Some profilers write names in the form of labels.
-                Some((ANONYMOUS, position)) if !names.contains(&*row.name) => {
+                Some((name, position)) if self.is_listed_by_file(name) && !names.contains(&*row.name) => {
                     let (file, line) = split_line(position);
-                    function["name"] = ANONYMOUS.into();
+                    function["name"] = name.into();
                     function["file"] = file.into();
                     if line > 0 {
                         function["line"] = line.into();
                     }
                     functions.push(function);
                 }
-                _ if row.name == ANONYMOUS => functions.push(function),
+                _ if self.is_listed_by_file(&row.name) => functions.push(function),
                 _ => {}
             }
         }
@@ -70,7 +77,7 @@ impl Tables {
 /// Rates or levels are added if the tables have them.
 pub(crate) fn object(by_name: &Tables, labelled: Option<&Tables>) -> Value {
     let functions = match labelled {
-        Some(labelled) => by_name.functions_with_anonymous_of(labelled),
+        Some(labelled) => by_name.functions_by_file(labelled),
         None => by_name.functions(),
     };
     let answer = &by_name.sums;
@@ -118,12 +125,12 @@ mod tests {
     }
 
     #[test]
-    fn only_anonymous_functions_are_listed_by_file() {
+    fn anonymous_functions_are_listed_by_file_and_all_namesakes_of_a_local_file() {
         let tables = |stacks: &[&str]| Tables {
             sums: Functions { table: FunctionTable::of(&tree(stacks)), ..functions() },
             means: None,
         };
-        let by_name = tables(&["(anonymous) 9", "load 5"]);
+        let mut by_name = tables(&["(anonymous) 9", "load 5"]);
         let labelled = tables(&["(anonymous) (a.js:3) 6", "(anonymous) 3", "load (a.js) 4", "load (b.js) 1"]);
         let expected = json!([
             {"name": "(anonymous)", "file": "a.js", "line": 3, "self": 6, "total": 6},
@@ -131,5 +138,9 @@ mod tests {
             {"name": "(anonymous)", "self": 3, "total": 3},
         ]);
         assert_eq!(object(&by_name, Some(&labelled))["functions"], expected);
+        by_name.sums.selection.file = Some("shop.heapprofile".to_owned());
+        let of_file = &object(&by_name, Some(&labelled))["functions"];
+        assert_eq!(of_file[1], json!({"name": "load", "file": "a.js", "self": 4, "total": 4}));
+        assert_eq!(of_file[3], json!({"name": "load", "file": "b.js", "self": 1, "total": 1}));
     }
 }

@@ -33,7 +33,8 @@ impl<R: Read> PerfParts<R> {
         part.extend(self.buffer.drain(..end));
         let lines = || part.split_inclusive(|byte| *byte == b'\n');
         if self.comments.is_empty() {
-            self.comments = lines().take_while(|line| line.starts_with(b"#")).flatten().copied().collect();
+            let before_samples = lines().take_while(|line| time_of(line).is_none());
+            self.comments = before_samples.filter(|line| line.starts_with(b"#")).flatten().copied().collect();
         }
         self.first_nanos = self.first_nanos.or_else(|| lines().find_map(time_of));
         self.last_nanos = lines().rev().find_map(time_of).or(self.last_nanos);
@@ -68,7 +69,8 @@ mod tests {
     #[test]
     fn parts_have_whole_samples_and_the_rate_of_the_header() {
         let sample = |second| format!("shop 7 {second}.000000: 9 cycles:\n\t10 work (/shop)\n\t20 main (/shop)\n\n");
-        let text = format!("# cmdline : perf record -F 1000\n{}", Vec::from_iter((10..60).map(sample)).concat());
+        let text =
+            format!("Warning:\n# cmdline : perf record -F 1000\n{}", Vec::from_iter((10..60).map(sample)).concat());
         let mut parts = PerfParts::new(text.as_bytes(), 300);
         let mut total = 0;
         while let Some(part) = parts.next_part().unwrap() {

@@ -1,0 +1,128 @@
+//! Counts the allocations and waits in successive files of a Go process once.
+//!
+//! Each such file counts from the start of its process, and has the label `__delta__=true`. The ingester remembers the counters
+//! of the last one that it has stored, and subtracts them from the next. The first file of a process is stored whole.
+
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::sync::Arc;
+
+use flamestore_formats::RawProfile;
+use flamestore_model::TenantId;
+use flamestore_model::labels::names;
+use flamestore_pprof::counters::{Counters, Snapshot};
+use flamestore_pprof::{Location, Profile};
+use quick_cache::Weighter;
+use quick_cache::sync::Cache;
+
+/// A stack needs 32 bytes.
+const MAX_BYTES: u64 = 32 << 20;
+const USUAL_PROCESSES: usize = 64;
+/// The memory of an entry without its counters.
+const ENTRY_BYTES: usize = 256;
+/// Longer names are hashed by their start.
+const HASHED_NAME_BYTES: usize = 256;
+
+/// The counters of the last stored file of each process.
+#[derive(Clone)]
+pub struct Snapshots(Arc<Cache<ProcessKey, Counted, ByBytes>>);
+
+#[derive(Clone, PartialEq, Eq, Hash)]
+struct ProcessKey {
+    tenant: TenantId,
+    /// The hash of the labels.
+    series: u64,
+    /// Linux maps its vDSO at a random address, which tells processes with equal labels apart.
+    vdso_address: Option<u64>,
+}
+
+#[derive(Clone)]
+struct Counted {
+    time_nanos: i64,
+    counters: Counters,
+}
+
+/// The newest file of a process, until it is stored.
+pub(crate) struct Newest {
+    key: ProcessKey,
+    counted: Counted,
+}
+
+#[derive(Clone)]
+struct ByBytes;
+
+impl Weighter<ProcessKey, Counted> for ByBytes {
+    fn weight(&self, _: &ProcessKey, counted: &Counted) -> u64 {
+        (ENTRY_BYTES + counted.counters.bytes()) as u64
+    }
+}
+
+impl Default for Snapshots {
+    fn default() -> Self {
+        Snapshots(Arc::new(Cache::with_weighter(USUAL_PROCESSES, MAX_BYTES, ByBytes)))
+    }
+}
+
+pub(crate) fn is_cumulative(upload: &RawProfile) -> bool {
+    upload.label(names::DELTA) == Some("true")
+}
+
+impl Snapshots {
+    /// Removes from a file what stored files of its process have. Returns `None` if one of those is newer.
+    pub(crate) fn subtract(
+        &self,
+        tenant: TenantId,
+        labels: &[(String, String)],
+        profile: &mut Profile,
+    ) -> Option<Newest> {
+        let vdso = profile.mappings.iter().find(|mapping| profile.bytes_of(mapping.filename) == b"[vdso]");
+        let mut labels = Vec::from_iter(labels);
+        labels.sort_unstable();
+        let key = ProcessKey { tenant, series: hash(labels), vdso_address: vdso.map(|vdso| vdso.memory_start) };
+        let counted = Counted { time_nanos: profile.time_nanos, counters: Counters::of(&mut Rows(profile)) };
+        let Some(last) = self.0.get(&key) else { return Some(Newest { key, counted }) };
+        let is_late = counted.time_nanos < last.time_nanos && last.counters.continue_from(&counted.counters);
+        if is_late || counted.counters.continue_from(&last.counters) {
+            last.counters.subtract_from(&mut Rows(profile));
+        }
+        (!is_late).then_some(Newest { key, counted })
+    }
+
+    /// A refused file must not be remembered, because the next one has to make up for it.
+    pub(crate) fn remember(&self, stored: Newest) {
+        self.0.insert(stored.key, stored.counted);
+    }
+}
+
+struct Rows<'a>(&'a mut Profile);
+
+impl Snapshot for Rows<'_> {
+    fn sample_types(&self) -> impl Iterator<Item = &str> {
+        self.0.sample_types.iter().map(|column| self.0.str(column.kind))
+    }
+
+    fn rows_mut(&mut self) -> Vec<(u64, &mut [i64])> {
+        let profile = &mut *self.0;
+        let locations = Vec::from_iter(profile.locations.iter().map(|location| hash_location(profile, location)));
+        let rows = Vec::from_iter(profile.samples.iter().map(|sample| {
+            hash(Vec::from_iter(profile.locations_of(sample).iter().map(|at| locations.get(*at as usize))))
+        }));
+        rows.into_iter().zip(profile.values.chunks_exact_mut(profile.sample_types.len().max(1))).collect()
+    }
+}
+
+fn hash_location(profile: &Profile, location: &Location) -> u64 {
+    let lines = profile.lines.get(location.first_line as usize..location.end_line as usize).unwrap_or_default();
+    if lines.is_empty() {
+        return location.address;
+    }
+    hash(Vec::from_iter(lines.iter().map(|line| {
+        let name = profile.functions.get(line.function as usize).map(|function| profile.bytes_of(function.name));
+        (name.map(|name| &name[..name.len().min(HASHED_NAME_BYTES)]), line.line)
+    })))
+}
+
+fn hash(value: impl Hash) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    value.hash(&mut hasher);
+    hasher.finish()
+}
