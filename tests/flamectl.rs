@@ -24,6 +24,7 @@ pub(crate) mod login;
 mod push;
 mod quantities;
 mod query;
+mod refusals;
 mod regressions;
 mod rollouts;
 mod short_types;

@@ -958,8 +958,8 @@ paths:
     get:
       operationId: recordedTargets
       tags: [process]
-      summary: Get the state of the targets of discovery and of `pyroscope.scrape_profiles`
-      description: Any process lists the targets of all distributors, for the tenants of the credential. Only `admin` gets `ignored`, `refused`, and the reasons in `problems`.
+      summary: Get the refused profiles, and the state of the targets of discovery and of `pyroscope.scrape_profiles`
+      description: Any process lists the targets and the refusals of all distributors, for the tenants of the credential. Only `admin` gets `ignored`, `refused`, and the reasons in `problems`.
       responses:
         "200":
           description: The targets, and the parts of the setting that are ignored.
@@ -999,6 +999,19 @@ paths:
                         message: { type: string, description: "The error of the first request." }
                         userAgent: { type: string }
                         requests: { type: integer }
+                        lastMs: { type: integer }
+                  refusals:
+                    type: array
+                    description: "The services and reasons with refused or dropped data in the last day, the latest first."
+                    items:
+                      type: object
+                      properties:
+                        tenant: { type: string, description: "Empty if the request had no valid credential or tenant. Only `admin` gets such rows." }
+                        service: { type: string, description: "Empty if the request could not be read far enough." }
+                        reason: { type: string, description: "An error id, or `dropped-types`, `dropped-samples` or `dropped-by-rules`." }
+                        message: { type: string, description: "The latest error." }
+                        remedy: { type: string }
+                        profiles: { type: integer }
                         lastMs: { type: integer }
         default: { $ref: "#/components/responses/Error" }
   /api/v1/tenant_limits:
@@ -1305,7 +1318,7 @@ paths:
         |---|---|---|
         | `pyroscope.ingest.sampled` | sampling kept a part of the profiles of a usage group | `{"body": {"source": {"usageGroup", "probability"}}}` |
         | `pyroscope.ingest.throttled` | some profiles were accepted although a quota was reached | `{"body": {"periodType", "periodLimitMb", "limitResetTime", "samplingPeriodSec", "samplingRequests", "usageGroup"}}` |
-        | `flamestore.ingest.refused` | a limit of the rate or of the series, or an overload, had just refused profiles of the service | `{}` |
+        | `flamestore.ingest.refused` | the server had just refused profiles of the service | `{}` |
 
         `usageGroup` is empty if the quota applies to the whole tenant. A point has each distinct annotation once, and at most 32.
       requestBody:
@@ -1776,7 +1789,7 @@ components:
       headers:
         X-Flamestore-Profiles: { description: Number of stored profiles., schema: { type: integer } }
         X-Flamestore-Totals: { description: "From `/ingest`: the stored sum of each profile type, as `type=value,type=value`.", schema: { type: string } }
-        X-Flamestore-Assumed: { description: "From `/ingest`: those of `duration`, a rate such as `rate=100`, and `clock` that the server has guessed. For an inexact file, also the ids of its marks, and the CPU load that its process has measured, as in `measured-millicores=1500`.", schema: { type: string } }
+        X-Flamestore-Assumed: { description: "From `/ingest`: those of `duration`, a rate such as `rate=100`, and `clock` that the server has guessed. `events` if the numbers are too large for samples, and `cumulative` for a file of Go that counts from the start of its process. For an inexact file, also the ids of its marks, and the CPU load that its process has measured, as in `measured-millicores=1500`.", schema: { type: string } }
         X-Flamestore-Left-Out: { description: Parts of the upload that were dropped., schema: { type: string } }
     Error:
       description: >-
@@ -2107,7 +2120,7 @@ components:
     CheckStatus:
       type: string
       enum: [examined, insufficient, partial, skipped]
-      description: "`insufficient`: There is too little data for a statement, or requests cost more at another traffic. `partial`: Some data could not be read. `skipped`: The time ran out, or a query failed."
+      description: "`insufficient`: There is too little data for a statement, or requests cost more at another traffic. `partial`: Some data could not be read, or some profiles were refused. `skipped`: The time ran out, or a query failed."
     CommitReport:
       type: object
       required: [commits]
@@ -2715,6 +2728,7 @@ components:
         costOfEach: { type: number, description: "The change of the cost of all functions, divided by the requests. Gauges, waiting and wall time have none." }
         endpoints: { type: array, items: { $ref: "#/components/schemas/EndpointChange" }, description: "Up to three large endpoints whose requests have changed unlike the others. If `allRequests` is set, also those whose cost has." }
         knowsEndpoints: { type: boolean, description: "The counts have the span names of the profiles. Otherwise a busier endpoint can look slower." }
+        leftOutMinutes: { type: integer, format: int64, description: "The figures lack this many minutes of both sides, in which the counts do not fit the profiles." }
     UnexaminedType:
       type: object
       required: [service, profileType]

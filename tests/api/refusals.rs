@@ -17,6 +17,8 @@ use tonic::client::Grpc;
 use tonic::transport::Endpoint;
 use tonic::{Code, Request, Status};
 
+mod listed;
+
 use super::limits::{PUSH, push_of};
 use super::otlp;
 
@@ -180,6 +182,7 @@ fn overload_is_reported_as_unavailable_in_every_protocol() {
         assert_eq!(refused.retry_after.as_deref(), Some("1"), "{refused:?}");
         assert!(refused.said.contains("ingester.max_head_bytes"), "{refused:?}");
     }
+    assert!(listed::rows(&client).contains_key(&["busy", "svc", "memory-full"].map(str::to_owned)));
     fs::remove_file(server.bucket()).expect("the file is removed");
     fs::create_dir(server.bucket()).expect("the bucket is restored");
     until("a successful push", || (push(400).status == 200).then_some(()).ok_or_else(|| server.log()));

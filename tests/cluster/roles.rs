@@ -149,3 +149,38 @@ fn a_push_at_one_distributor_counts_against_the_rate_limit_at_another() {
     until("the report", || is(1, metric(&other, reports)));
     assert_eq!(other.push_folded("shop", now(), &large).unwrap().0, 429);
 }
+
+#[test]
+fn a_query_frontend_knows_the_refusals_of_all_distributors() {
+    let dir = tempfile::tempdir().unwrap();
+    let flags = shared_directory(dir.path());
+    let mut members = vec![Member::start("first", "distributor,ingester", &flags, &[])];
+    members.push(Member::start("second", "distributor", &flags, &members));
+    members.push(Member::start("front", "query-frontend,querier,store-gateway", &flags, &members));
+    let [first, second, front] = [0, 1, 2].map(|at| members[at].server.client());
+    assert_eq!(first.push_folded("shop", now() - 60, "main 1\n").unwrap().0, 200);
+    let question = json!({
+        "profileTypeID": flamestore_tests::client::CPU,
+        "labelSelector": "{service_name=\"shop\"}",
+        "start": (now() - 3600) * 1000,
+        "end": (now() + 3600) * 1000,
+    });
+    let refuse = |distributor: &flamestore_tests::Client| {
+        let answer = distributor.post("/ingest?name=shop.cpu&format=folded", "text/plain", &[], b"main many\n");
+        assert_eq!(answer.unwrap().0, 422);
+    };
+    // A distributor tells only the members that it knows.
+    let mut refused = 0;
+    until("the caveat", || {
+        refuse(&second);
+        refused += 1;
+        let path = "/querier.v1.QuerierService/SelectQuantities";
+        let (_, answer) = front.post(path, "application/json", &[], question.to_string().as_bytes())?;
+        answer.contains("refused-profiles").then_some(()).ok_or(answer)
+    });
+    refuse(&first);
+    until("both distributors", || {
+        let status: Value = serde_json::from_str(&front.get("/api/v1/status/targets")?).unwrap();
+        is(refused + 1, status["refusals"][0]["profiles"].as_i64().ok_or_else(|| status.to_string()))
+    });
+}

@@ -180,3 +180,25 @@ fn an_open_server_ignores_credentials_and_checks_the_host_only_with_origins() {
     assert_eq!(rebound(&server), 403);
     assert_eq!(server.client().with_header("host", "profiles.example").try_get("/config").unwrap().0, 200);
 }
+
+#[test]
+fn a_reader_sees_the_refusals_of_its_tenants_and_a_stranger_gives_no_caveat() {
+    let (_files, server) = start(&[]);
+    let client = |name: &str, tenant: &str| server.client().bearer(&token(name)).tenant(tenant);
+    for (name, tenant, service) in [("fleet", "a", "of-a"), ("fleet", "b", "of-b"), ("stranger", "a", "shop")] {
+        assert_ne!(client(name, tenant).push_folded(service, now(), "main many\n").unwrap().0, 200);
+    }
+    let listed = |name: &str| {
+        let status: Value = serde_json::from_str(&client(name, "a").get("/api/v1/status/targets").unwrap()).unwrap();
+        let row = |row: &Value| ["tenant", "service", "reason"].map(|key| row[key].as_str().unwrap()).join("/");
+        let mut rows = Vec::from_iter(status["refusals"].as_array().unwrap().iter().map(row));
+        rows.sort();
+        rows
+    };
+    assert_eq!(listed("grafana"), ["a/of-a/unreadable-upload"]);
+    assert_eq!(listed("root"), ["/shop/no-credential", "a/of-a/unreadable-upload", "b/of-b/unreadable-upload"]);
+
+    assert_eq!(client("app", "a").push_folded("shop", now() - 60, "main 1\n").unwrap().0, 200);
+    let costs = client("grafana", "a").get("/api/v1/costs?by=service&from=now-1h").unwrap();
+    assert!(costs.contains("shop") && !costs.contains("refused-profiles"), "{costs}");
+}

@@ -44,9 +44,17 @@ impl PusherMethod {
         let key = IdempotencyKey::of(request.metadata().as_ref());
         let destination = self.0.namespaces.destination(&tenant, request.metadata().as_ref(), request.extensions());
         let destination = destination.map_err(to_status)?;
+        destination.trace.facts().bytes = request.get_ref().len();
         let request = push_message::read(request.into_inner(), &request_budget).await.map_err(to_status)?;
-        self.check_size(&tenant, &request).map_err(to_status)?;
-        let uploads = uploads(request, key).map_err(to_status)?;
+        if let Err(fault) = self.check_size(&tenant, &request).and_then(|()| check_has_profiles(&request)) {
+            destination.note(request.series.into_iter().map(|series| {
+                let labels = Vec::from_iter(series.labels.into_iter().map(|label| (label.name, label.value)));
+                (labels, series.samples.len().max(1) as u64)
+            }));
+            return Err(to_status(fault));
+        }
+        let uploads = uploads(request, key);
+        destination.note_profiles(&uploads);
         let receipt = self.0.push_to(&destination, uploads, &request_budget).await.map_err(to_status)?;
         Ok(response(Bytes::new(), &receipt))
     }
@@ -57,26 +65,22 @@ impl PusherMethod {
         let Some(max) = self.0.overrides().of(tenant).body_limit_bytes() else { return Ok(()) };
         let profiles = request.series.iter().flat_map(|s| &s.samples).map(|s| s.raw_profile.len()).sum::<usize>();
         let labels = request.series.iter().flat_map(|s| &s.labels).map(|l| l.name.len() + l.value.len()).sum::<usize>();
-        if profiles + labels <= max {
-            return Ok(());
-        }
-        let fault = too_large(max);
-        self.0.count_refused(tenant, &fault, profiles + labels);
-        Err(fault)
+        if profiles + labels <= max { Ok(()) } else { Err(too_large(max)) }
     }
 }
 
-/// Returns the uploads of a push, which must have at least one.
-fn uploads(
-    request: PushRequest,
-    key: Option<IdempotencyKey>,
-) -> Result<impl Iterator<Item = RawProfile> + Send, Fault> {
+fn check_has_profiles(request: &PushRequest) -> Result<(), Fault> {
     if request.series.iter().all(|series| series.samples.is_empty()) {
         return Err(Fault::of(FaultId::NoProfiles, "no profiles received: send at least one series with one sample"));
     }
+    Ok(())
+}
+
+fn uploads(request: PushRequest, key: Option<IdempotencyKey>) -> Vec<RawProfile> {
     let uploads = push_message::uploads(request, Arrival::Push, |id| Identity::of_client_id(id.as_bytes()));
-    Ok(uploads.map(move |mut profile| {
-        key.inspect(|key| key.add_to(&mut profile));
-        profile
-    }))
+    let mut uploads = Vec::from_iter(uploads);
+    if let Some(key) = key {
+        uploads.iter_mut().for_each(|profile| key.add_to(profile));
+    }
+    uploads
 }

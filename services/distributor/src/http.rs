@@ -8,21 +8,17 @@ use axum::response::{IntoResponse, Response};
 use flamestore_formats::datadog::{self, AgentTags};
 use flamestore_formats::ingest::{self, IngestRequest};
 use flamestore_formats::{DecodeLimits, IngestParams, Ingested};
-use flamestore_ingest::{MAX_INFLATED_BYTES, too_large};
+use flamestore_ingest::{MAX_INFLATED_BYTES, decode_limits, too_large};
 use flamestore_limits::Limits;
-use flamestore_model::{Fault, Kind, TenantId};
+use flamestore_model::{Fault, Kind};
 use flamestore_rpc::{Access, HttpRoutes, Tenants, plain_response, read_raw_body, request_budget};
 use http::HeaderMap;
 use http::header::{AsHeaderName, CONTENT_ENCODING, CONTENT_TYPE};
 
 use crate::content_id::IdempotencyKey;
 use crate::push::Distributor;
-use crate::reading;
 use crate::receipt::PushReceipt;
-
-/// Maximum inflated size of uploads in other formats than pprof, as a multiple of the maximum profile size. A recording
-/// can contain many profiles.
-const INFLATED_PER_PROFILE: usize = 16;
+use crate::{reading, undecoded};
 
 /// Returns the routes. They require the tenant that the rpc layer reads from the request.
 pub fn routes(distributor: Arc<Distributor>) -> HttpRoutes {
@@ -38,7 +34,7 @@ pub fn routes(distributor: Arc<Distributor>) -> HttpRoutes {
 }
 
 async fn ingest(State(distributor): State<Arc<Distributor>>, request: Request) -> Response {
-    respond(push(&distributor, request, ingest::read).await)
+    respond(push(&distributor, request, |_| None, ingest::read).await)
 }
 
 async fn datadog_upload(State(distributor): State<Arc<Distributor>>, request: Request) -> Response {
@@ -46,7 +42,7 @@ async fn datadog_upload(State(distributor): State<Arc<Distributor>>, request: Re
         container: text(request.headers(), "x-datadog-container-tags").to_owned(),
         additional: text(request.headers(), "x-datadog-additional-tags").to_owned(),
     };
-    respond(push(&distributor, request, move |upload| datadog::read(upload, &agent_tags)).await)
+    respond(push(&distributor, request, undecoded::datadog, move |upload| datadog::read(upload, &agent_tags)).await)
 }
 
 pub(crate) fn respond(result: Result<PushReceipt, Fault>) -> Response {
@@ -60,10 +56,11 @@ pub(crate) fn respond(result: Result<PushReceipt, Fault>) -> Response {
     }
 }
 
-/// Decodes an upload and pushes its profiles. An empty upload succeeds.
+/// Decodes an upload and pushes its profiles. An empty upload succeeds. `labels_in` finds the service in a body without decoding it.
 async fn push(
     distributor: &Distributor,
     request: Request,
+    labels_in: fn(&[u8]) -> Option<undecoded::Labels>,
     decode: impl Fn(&IngestRequest<'_>) -> Result<Ingested, Fault> + Send + Sync + 'static,
 ) -> Result<PushReceipt, Fault> {
     let tenant = Tenants::of(request.extensions())?.single()?.clone();
@@ -72,9 +69,14 @@ async fn push(
     let pairs = form_urlencoded::parse(request.uri().query().unwrap_or("").as_bytes());
     let params = IngestParams::from_pairs(pairs);
     let (parts, body) = request.into_parts();
-    let body = read_body(&parts.headers, body, &limits, &tenant, distributor).await?;
-    let caps = caps(&limits);
+    destination.note([(params.likely_labels(), 1)]);
+    let body = read_body(&parts.headers, body, &limits).await?;
+    if let Some(labels) = labels_in(&body) {
+        destination.note([(labels, 1)]);
+    }
+    let caps = decode_limits(&limits);
     let bytes = body.len();
+    destination.trace.facts().bytes = bytes;
     let key = IdempotencyKey::of(&parts.headers).map(|key| key.with(parts.uri.query().unwrap_or("").as_bytes()));
     // Clients choose a new boundary when they send a form again.
     let is_form = text(&parts.headers, CONTENT_TYPE).to_ascii_lowercase().starts_with("multipart/");
@@ -93,9 +95,9 @@ async fn push(
         Ok((ingested, held))
     };
     let request_budget = request_budget(&parts.extensions);
-    let read = reading::within(&request_budget, caps, declared_bytes, read).await;
-    let (mut ingested, _reservation) = read.inspect_err(|fault| distributor.count_refused(&tenant, fault, bytes))?;
-    distributor.count_notes(&tenant, &ingested.notes);
+    let (mut ingested, _reservation) = reading::within(&request_budget, caps, declared_bytes, read).await?;
+    destination.note_profiles(&ingested.profiles);
+    distributor.report_notes(&destination, &ingested.notes);
     for profile in &mut ingested.profiles {
         match &of_request {
             Some(identity) => profile.identity = identity.clone(),
@@ -132,40 +134,10 @@ impl Upload {
 }
 
 /// Reads the whole body. Refuses bodies over the tenant's limit.
-pub(crate) async fn read_body(
-    headers: &HeaderMap,
-    body: Body,
-    limits: &Limits,
-    tenant: &TenantId,
-    distributor: &Distributor,
-) -> Result<Bytes, Fault> {
+pub(crate) async fn read_body(headers: &HeaderMap, body: Body, limits: &Limits) -> Result<Bytes, Fault> {
     let max = limits.body_limit_bytes().unwrap_or(MAX_INFLATED_BYTES);
-    match read_raw_body(headers, body, max).await {
-        Err(fault) if fault.kind == Kind::TooLarge => {
-            let fault = too_large(max);
-            distributor.count_refused(tenant, &fault, max);
-            Err(fault)
-        }
-        read => read,
-    }
-}
-
-/// Returns the decoder limits of a tenant.
-pub(crate) fn caps(limits: &Limits) -> DecodeLimits {
-    let clamp = |n: u64| usize::try_from(n).unwrap_or(usize::MAX);
-    let max_profile_bytes = clamp(limits.max_profile_size_bytes).min(MAX_INFLATED_BYTES);
-    DecodeLimits {
-        max_inflated_bytes: match max_profile_bytes {
-            0 => limits.body_limit_bytes().unwrap_or(MAX_INFLATED_BYTES),
-            n => n.saturating_mul(INFLATED_PER_PROFILE).min(MAX_INFLATED_BYTES),
-        },
-        max_profile_bytes,
-        max_samples: clamp(limits.max_profile_stacktrace_samples),
-        max_depth: clamp(limits.max_profile_stacktrace_depth),
-        max_symbol_bytes: clamp(limits.max_profile_symbol_value_length),
-        max_thread_pools: clamp(limits.max_thread_pools),
-        has_details: false,
-    }
+    let read = read_raw_body(headers, body, max).await;
+    read.map_err(|fault| if fault.kind == Kind::TooLarge { too_large(max) } else { fault })
 }
 
 fn text(headers: &HeaderMap, name: impl AsHeaderName) -> &str {

@@ -13,6 +13,7 @@ use crate::http::{read_body, respond};
 use crate::push::Distributor;
 use crate::push_message;
 use crate::receipt::PushReceipt;
+use crate::refusals::{Cause, Refusal};
 
 pub(crate) async fn import(State(distributor): State<Arc<Distributor>>, request: Request) -> Response {
     let receipt = push(&distributor, request).await;
@@ -24,8 +25,10 @@ async fn push(distributor: &Distributor, request: Request) -> Result<PushReceipt
     let tenant = Tenants::of(request.extensions())?.single()?.clone();
     let (limits, request_budget) = (distributor.overrides().of(&tenant), request_budget(request.extensions()));
     let (parts, body) = request.into_parts();
-    let body = read_body(&parts.headers, body, &limits, &tenant, distributor).await?;
-    let message = push_message::read(body, &request_budget).await?;
+    let read = async { push_message::read(read_body(&parts.headers, body, &limits).await?, &request_budget).await };
+    let message = read
+        .await
+        .inspect_err(|fault| distributor.refusals.add_undecoded(Refusal::new(&tenant, "", Cause::Refused(fault)), 0))?;
     let uploads = push_message::uploads(message, Arrival::Import, of_import);
     distributor.import(&tenant, uploads, &request_budget).await
 }

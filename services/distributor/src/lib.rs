@@ -26,6 +26,7 @@ mod ring;
 mod role;
 mod scrape;
 mod sick;
+mod undecoded;
 
 pub use metrics::DistributorMetrics;
 pub use push::{Distributor, DistributorParts};

@@ -1,7 +1,7 @@
 //! The metrics of pushed profiles.
 
 use flamestore_model::{Discard, TenantId};
-use flamestore_telemetry::metrics::{PROFILE_TYPE, SERVICE, TENANT, metrics, profile_name};
+use flamestore_telemetry::metrics::{PROFILE_TYPE, SERVICE, TENANT, USAGE_GROUP, metrics, profile_name};
 
 metrics! {
     pub struct DistributorMetrics("distributor") {
@@ -30,11 +30,16 @@ metrics! {
         /// Series in one push.
         push_batch_series: Histogram[TENANT] = "pyroscope_distributor_push_batch_series", numbers;
         /// Bytes of profiles after decompression, by usage group.
-        usage_group_received_decompressed_total: Counter[profile_name("type"), TENANT, "usage_group"] =
+        usage_group_received_decompressed_total: Counter[profile_name("type"), TENANT, USAGE_GROUP] =
             "pyroscope_usage_group_received_decompressed_total";
         /// Bytes of discarded profiles, by usage group.
-        usage_group_discarded_bytes_total: Counter["reason", TENANT, "usage_group"] =
+        usage_group_discarded_bytes_total: Counter["reason", TENANT, USAGE_GROUP] =
             "pyroscope_usage_group_discarded_bytes_total";
+        /// Profiles that were stored, without repeated ones.
+        stored_profiles_total: Counter[TENANT] = "flamestore_distributor_stored_profiles_total";
+        /// Profiles that were refused, by the id of the error. A request that cannot be read counts as one. The tenant is
+        /// empty if the request had no valid credential or tenant.
+        refused_profiles_total: Counter[TENANT, "error"] = "flamestore_distributor_refused_profiles_total";
         /// Profiles that were acknowledged without being stored again, because they were retries.
         duplicate_profiles_total: Counter[TENANT] = "flamestore_distributor_duplicate_profiles_total";
         /// Profiles whose missing or implausible timestamp was replaced by that of the request.

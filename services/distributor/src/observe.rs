@@ -1,32 +1,37 @@
 //! Counts the report of one profile.
 
+use std::sync::Arc;
 use std::time::Duration;
 
-use flamestore_formats::Arrival;
+use flamestore_formats::{Arrival, RawProfile};
 use flamestore_ingest::report::{DiscardedSamples, ProfileReport, ReceivedSizes, StoredSamples};
 use flamestore_ingest::{ServiceUsage, UploadLabels};
+use flamestore_limits::UsageGroup;
 use flamestore_model::labels::names;
 use flamestore_model::{TenantId, requests};
 
 use crate::metrics::DistributorMetrics;
+use crate::refusals::service_of;
 
 /// The metrics with the tenant and the labels of one profile.
 pub(crate) struct ProfileObserver<'a> {
     metrics: &'a DistributorMetrics,
     tenant: &'a TenantId,
     arrival: Arrival,
+    sent_labels: Arc<[(String, String)]>,
     /// Empty until the labels are known, as are the service and the groups.
     profile_name: String,
     service: String,
-    groups: Vec<&'a str>,
+    groups: Vec<UsageGroup<'a>>,
 }
 
 impl<'a> ProfileObserver<'a> {
-    pub(crate) fn new(metrics: &'a DistributorMetrics, tenant: &'a TenantId, arrival: Arrival) -> Self {
+    pub(crate) fn new(metrics: &'a DistributorMetrics, tenant: &'a TenantId, profile: &RawProfile) -> Self {
         ProfileObserver {
             metrics,
             tenant,
-            arrival,
+            arrival: profile.arrival,
+            sent_labels: profile.labels.clone(),
             profile_name: String::new(),
             service: String::new(),
             groups: Vec::new(),
@@ -39,8 +44,13 @@ impl<'a> ProfileObserver<'a> {
         self.groups.clone_from(&labels.groups);
     }
 
+    /// Invalid labels may still name a service.
     pub(crate) fn service(&self) -> &str {
-        &self.service
+        if self.service.is_empty() { service_of(&self.sent_labels) } else { &self.service }
+    }
+
+    pub(crate) fn arrival(&self) -> Arrival {
+        self.arrival
     }
 
     pub(crate) fn is_imported(&self) -> bool {
@@ -58,7 +68,7 @@ impl<'a> ProfileObserver<'a> {
         for DiscardedSamples { reason, samples, bytes } in &report.discarded {
             metrics.discarded(self.tenant, *reason, *samples, *bytes);
             for group in self.groups.iter().filter(|_| *bytes > 0) {
-                metrics.usage_group_discarded_bytes_total.with([reason.as_str(), tenant, group]).inc_by(*bytes);
+                metrics.usage_group_discarded_bytes_total.with([reason.as_str(), tenant, &group.name]).inc_by(*bytes);
             }
         }
         if report.is_duplicate {
@@ -91,12 +101,13 @@ impl<'a> ProfileObserver<'a> {
             metrics.parse_duration_seconds.observe(Duration::from_nanos(nanos).as_secs_f64());
         }
         for group in &self.groups {
-            metrics.usage_group_received_decompressed_total.with([name, tenant, group]).inc_by(inflated_bytes);
+            metrics.usage_group_received_decompressed_total.with([name, tenant, &group.name]).inc_by(inflated_bytes);
         }
     }
 
     fn stored(&self, StoredSamples { samples, series, usage }: &StoredSamples) {
         let (metrics, tenant, name) = (self.metrics, self.tenant.as_str(), self.profile_name.as_str());
+        metrics.stored_profiles_total.with([tenant]).inc();
         metrics.ingested_sample_values_total.with([name]).inc_by(*samples);
         metrics.profiles_created_total.with([name]).inc_by(*series);
         metrics.push_batch_series.with([tenant]).observe(*series as f64);

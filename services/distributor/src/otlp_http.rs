@@ -10,7 +10,7 @@ use flamestore_formats::to_utf8;
 use flamestore_ingest::{MAX_INFLATED_BYTES, too_large};
 use flamestore_memory::RequestBudget;
 use flamestore_model::{Fault, Kind};
-use flamestore_rpc::errors::{error_mapping, forward_metadata};
+use flamestore_rpc::errors::{error_mapping, forward_metadata, with_fault};
 use flamestore_rpc::json::{MessageIndex, Schema, Unknown};
 use flamestore_rpc::{Access, HttpRoutes, Tenants, plain_response, read_body, request_budget, to_status};
 use http::header::{CONTENT_TYPE, HeaderValue};
@@ -127,15 +127,12 @@ impl Handler {
         let max = self.distributor.overrides().of(&tenant).body_limit_bytes().unwrap_or(MAX_INFLATED_BYTES);
         let (parts, body) = request.into_parts();
         let request_budget = request_budget(&parts.extensions);
-        let read = async {
-            let read = read_body(&parts, body, max).await;
-            let body = read.map_err(|fault| if fault.kind == Kind::TooLarge { too_large(max) } else { fault })?;
-            match encoding {
-                Encoding::Protobuf => Ok(vec![body]),
-                Encoding::Json => self.messages_of(body, max, &request_budget).await,
-            }
+        let read = read_body(&parts, body, max).await;
+        let body = read.map_err(|fault| if fault.kind == Kind::TooLarge { too_large(max) } else { fault })?;
+        let messages = match encoding {
+            Encoding::Protobuf => vec![body],
+            Encoding::Json => self.messages_of(body, max, &request_budget).await?,
         };
-        let messages = read.await.inspect_err(|fault| self.distributor.count_refused(&tenant, fault, 0))?;
         let declared = otlp::declared(&parts.headers)?;
         otlp::export(
             &self.distributor,
@@ -241,6 +238,7 @@ fn success(encoding: Encoding, receipt: &PushReceipt) -> Response {
 /// Creates the response to a failed request. OTLP requires a `google.rpc.Status` as its body.
 fn failure(encoding: Encoding, fault: Fault) -> Response {
     let http = error_mapping(fault.kind).http;
+    let observed = fault.again();
     let status = to_status(fault);
     let (kind, body) = match encoding {
         // The details of a tonic status contain the encoded message.
@@ -252,7 +250,7 @@ fn failure(encoding: Encoding, fault: Fault) -> Response {
     };
     let mut response = (http, [(CONTENT_TYPE, kind)], body).into_response();
     forward_metadata(status.metadata().as_ref(), response.headers_mut());
-    response
+    with_fault(response, observed)
 }
 
 #[cfg(test)]

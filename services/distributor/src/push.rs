@@ -4,13 +4,14 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 
 use flamestore_clock::{Clock, Rng};
-use flamestore_formats::{Notes, RawProfile};
+use flamestore_formats::{Arrival, Notes, RawProfile};
 use flamestore_ingest::{Reception, Upload, UploadLabels, UploadResult, plausible_bytes};
 use flamestore_limits::{HumanDuration, Overrides};
 use flamestore_memory::RequestBudget;
 use flamestore_model::{Discard, Fault, FaultId, Kind, TenantId};
 use flamestore_remote::Peers;
 use flamestore_ring::Cluster;
+use flamestore_rpc::PushTrace;
 
 use crate::admission::{Admission, Gates};
 use crate::content_id::ContentIds;
@@ -18,7 +19,7 @@ use crate::metrics::DistributorMetrics;
 use crate::namespaces::{Destination, NamespaceTenants};
 use crate::observe::ProfileObserver;
 use crate::receipt::PushReceipt;
-use crate::refusals::Refusals;
+use crate::refusals::{Cause, Refusal, Refusals, repeats_smaller, service_of, time_of};
 use crate::ring::IngesterRing;
 
 /// A client is asked to repeat a partly stored push if a rate limit admits the rest within this time. Its queue waits meanwhile.
@@ -38,7 +39,7 @@ pub struct DistributorParts {
 pub struct Distributor {
     parts: DistributorParts,
     pub(crate) gates: Gates,
-    refusals: Refusals,
+    pub(crate) refusals: Arc<Refusals>,
     pub(crate) ring: IngesterRing,
     pub(crate) namespaces: NamespaceTenants,
 }
@@ -47,7 +48,7 @@ impl Distributor {
     pub fn new(parts: DistributorParts) -> Self {
         let gates = Gates::new(&parts);
         let ring = IngesterRing::new(parts.cluster.clone(), parts.peers.clone());
-        let refusals = Refusals::new(parts.clock.clone());
+        let refusals = Arc::new(Refusals::new(&parts));
         Distributor { parts, gates, refusals, ring, namespaces: NamespaceTenants::default() }
     }
 
@@ -67,25 +68,22 @@ impl Distributor {
         &self.parts.clock
     }
 
-    /// Reports an upload that was refused before [`Distributor::push`].
-    pub(crate) fn count_refused(&self, tenant: &TenantId, fault: &Fault, bytes: usize) {
-        if let Some(reason) = fault.discard {
-            self.parts.metrics.discarded(tenant, reason, 1, bytes as u64);
+    /// Reports the parts of an upload that its decoder ignored. They belong to its service, if it has only one.
+    pub(crate) fn report_notes(&self, destination: &Destination<'_>, notes: &Notes) {
+        if *notes == Notes::default() {
+            return;
         }
-    }
-
-    /// Reports the refused profiles of an upload that is otherwise accepted. `fault` is that of the first one.
-    pub(crate) fn count_refused_profiles(&self, tenant: &TenantId, fault: &Fault, profiles: u64) {
-        if let Some(reason) = fault.discard.filter(|_| profiles > 0) {
-            self.parts.metrics.discarded(tenant, reason, profiles, 0);
+        self.parts.metrics.discarded(destination.tenant, Discard::Unknown, notes.lost_items(), notes.lost_bytes());
+        let facts = destination.trace.facts();
+        let mut senders = facts.profiles.iter().map(|found| (&found.tenant, service_of(&found.labels)));
+        let only = senders.next().filter(|first| senders.all(|other| other == *first));
+        let (tenant, service) = only.unwrap_or((destination.tenant, ""));
+        if !notes.events_ignored.is_empty() {
+            let names = Vec::from_iter(notes.events_ignored.keys().map(String::as_str)).join(", ");
+            self.refusals.add(Refusal::new(tenant, service, Cause::DroppedTypes(&names)));
         }
-    }
-
-    /// Reports the parts of an upload that its decoder ignored.
-    pub(crate) fn count_notes(&self, tenant: &TenantId, notes: &Notes) {
-        if *notes != Notes::default() {
-            self.parts.metrics.discarded(tenant, Discard::Unknown, notes.lost_items(), notes.lost_bytes());
-            tracing::debug!(%tenant, ?notes, "parts of an upload were ignored");
+        if notes.lost_items() > 0 {
+            self.refusals.add(Refusal::new(tenant, service, Cause::DroppedSamples(&notes.to_string())));
         }
     }
 
@@ -100,7 +98,18 @@ impl Distributor {
         uploads: impl IntoIterator<Item = RawProfile, IntoIter: Send>,
         request_budget: &RequestBudget,
     ) -> Result<PushReceipt, Fault> {
-        let (receipt, faults) = self.push_each(tenant, uploads, request_budget).await;
+        self.push_own(tenant, uploads, |_| false, request_budget).await
+    }
+
+    /// Like [`Distributor::push`], for a caller that sends profiles again after the faults for which `repeats` is true.
+    pub(crate) async fn push_own(
+        &self,
+        tenant: &TenantId,
+        uploads: impl IntoIterator<Item = RawProfile, IntoIter: Send>,
+        repeats: fn(&Fault) -> bool,
+        request_budget: &RequestBudget,
+    ) -> Result<PushReceipt, Fault> {
+        let (receipt, faults) = self.push_each(tenant, uploads, Sender::Own { repeats }, request_budget).await;
         faults.into_fault(receipt.profiles).map_or(Ok(receipt), Err)
     }
 
@@ -140,18 +149,20 @@ impl Distributor {
         uploads: impl IntoIterator<Item = RawProfile, IntoIter: Send>,
         request_budget: &RequestBudget,
     ) -> (PushReceipt, Faults) {
+        let sender = Sender::Client(&destination.trace);
         if !destination.is_by_namespace() {
-            return self.push_each(destination.tenant, uploads, request_budget).await;
+            return self.push_each(destination.tenant, uploads, sender, request_budget).await;
         }
         let mut receipt = PushReceipt::default();
         let mut faults = Faults::default();
         for (tenant, uploads) in destination.split(uploads) {
-            let (stored, failed) = self.push_each(&tenant, uploads, request_budget).await;
+            let (stored, failed) = self.push_each(&tenant, uploads, sender, request_budget).await;
             // Otherwise two tenants could refuse the repetitions of one request in turns, without end.
             self.gates.rate.refund(&tenant, stored.duplicate_bytes);
             receipt.merge(stored);
             faults.merge(failed);
         }
+        destination.trace.facts().is_reported = true;
         (receipt, faults)
     }
 
@@ -162,7 +173,9 @@ impl Distributor {
         uploads: impl IntoIterator<Item = RawProfile, IntoIter: Send>,
         request_budget: &RequestBudget,
     ) -> Result<PushReceipt, Fault> {
-        let (mut receipt, faults) = self.push_each(tenant, uploads, request_budget).await;
+        // An import lists what is refused, and says nothing about the profiles that arrive now.
+        let sender = Sender::Own { repeats: |_| true };
+        let (mut receipt, faults) = self.push_each(tenant, uploads, sender, request_budget).await;
         match faults.transient.or(faults.permanent) {
             Some(fault) if fault.kind.invites_retry() => return Err(fault),
             Some(fault) => receipt.left_out.refuse(faults.count, fault),
@@ -176,13 +189,16 @@ impl Distributor {
         &self,
         tenant: &TenantId,
         uploads: impl IntoIterator<Item = RawProfile, IntoIter: Send>,
+        sender: Sender<'_>,
         request_budget: &RequestBudget,
     ) -> (PushReceipt, Faults) {
         let DistributorParts { clock, rng, metrics, overrides, .. } = &self.parts;
         let (started_nanos, limits) = (clock.monotonic_nanos(), overrides.of(tenant));
         let mut admission = Admission::new(&self.gates, tenant, &limits);
         let (mut receipt, mut faults) = (PushReceipt::default(), Faults::default());
-        let mut finish = |observer: &ProfileObserver<'_>, UploadResult { report, left_out, fault, .. }| {
+        let mut finish = |observer: &ProfileObserver<'_>, result: UploadResult| {
+            self.report_losses(tenant, sender, observer, &result);
+            let UploadResult { report, left_out, fault, .. } = result;
             observer.report(&report);
             receipt.left_out.add(&left_out);
             if let Some(stored) = &report.stored {
@@ -192,25 +208,21 @@ impl Distributor {
             receipt.duplicates += u64::from(report.is_duplicate);
             faults.forbids_retry |= report.stored.is_some() && !report.is_idempotent;
             if let Some(fault) = fault {
-                // An import repeats what is refused, and says nothing about the profiles that arrive now.
-                if !observer.is_imported() {
-                    self.refusals.add(tenant, observer.service(), &fault);
-                }
                 faults.add(fault);
             }
         };
         let (mut placed, mut observers, mut ids) = (Vec::new(), Vec::new(), ContentIds::default());
         for (index, profile) in (0..).zip(uploads) {
             let (bytes, declared) = (profile.pprof.len(), plausible_bytes(&profile.pprof, &limits));
-            let mut observer = ProfileObserver::new(metrics, tenant, profile.arrival);
+            let mut observer = ProfileObserver::new(metrics, tenant, &profile);
             let is_imported = observer.is_imported();
             let admitted = UploadLabels::of(&profile, &limits).and_then(|labels| {
                 observer.identify(&labels);
-                admission.check()?;
                 let (UploadLabels { labels, groups }, reception) = (labels, Reception::now(&**clock, &**rng));
                 let mut annotations = Vec::new();
                 if !is_imported {
-                    annotations = admission.admit(&groups, reception.nanos, declared, labels.text_bytes())?;
+                    let (service, label_bytes) = (observer.service(), labels.text_bytes());
+                    annotations = admission.admit(service, &groups, reception.nanos, declared, label_bytes)?;
                     annotations.extend(self.refusals.annotation(tenant, observer.service()));
                 }
                 let series = labels.fingerprint();
@@ -235,15 +247,37 @@ impl Distributor {
         let mut duplicate_bytes = 0;
         for (result, (observer, declared)) in results.into_iter().zip(observers) {
             let inflated = result.report.received.map_or(0, |received| received.inflated_bytes as usize);
-            admission.charge_undeclared(declared.map_or(0, |declared| inflated.saturating_sub(declared)));
+            let undeclared = declared.map_or(0, |declared| inflated.saturating_sub(declared));
+            admission.charge_undeclared(observer.service(), undeclared);
             duplicate_bytes += declared.filter(|_| result.report.is_duplicate).map_or(0, |bytes| bytes.max(inflated));
             finish(&observer, result);
         }
         receipt.duplicate_bytes = duplicate_bytes;
+        sender.note_reported(tenant);
         if faults.count == 0 {
             self.delay_response(started_nanos, limits.ingestion_artificial_delay).await;
         }
         (receipt, faults)
+    }
+
+    /// Reports a profile that was refused, or has lost samples.
+    fn report_losses(&self, tenant: &TenantId, sender: Sender<'_>, of: &ProfileObserver<'_>, result: &UploadResult) {
+        if let Some(fault) = &result.fault {
+            let time = match of.arrival() {
+                Arrival::Ingest { from_nanos, duration_nanos } => Some(time_of(from_nanos, duration_nanos)),
+                _ => None,
+            };
+            let refusal = Refusal::new(tenant, of.service(), Cause::Refused(fault));
+            return self.refusals.add(Refusal { time, is_repeated: sender.repeats(fault), ..refusal });
+        }
+        let add = |cause: Cause<'_>| self.refusals.add(Refusal::new(tenant, of.service(), cause));
+        for discarded in &result.report.discarded {
+            match discarded.reason {
+                Discard::DroppedByRelabelRules => add(Cause::DroppedByRules("limits.ingestion_relabeling_rules")),
+                Discard::DroppedBySamplingRules => add(Cause::DroppedByRules("limits.distributor_sampling")),
+                _ => add(Cause::DroppedSamples(&result.left_out.to_string())),
+            }
+        }
     }
 
     /// Waits until the push has taken as long as the tenant's artificial delay.
@@ -251,6 +285,34 @@ impl Distributor {
         let Some(delay) = delay.enabled() else { return };
         let elapsed = self.parts.clock.since(started_nanos);
         tokio::time::sleep(delay.saturating_sub(elapsed)).await;
+    }
+}
+
+/// The origin of a push.
+#[derive(Clone, Copy)]
+enum Sender<'a> {
+    Client(&'a PushTrace),
+    /// A scrape or an import. It does not lose a profile at the faults for which `repeats` is true.
+    Own {
+        repeats: fn(&Fault) -> bool,
+    },
+}
+
+impl Sender<'_> {
+    fn repeats(self, fault: &Fault) -> bool {
+        match self {
+            Sender::Client(trace) => repeats_smaller(&trace.facts(), fault),
+            Sender::Own { repeats } => repeats(fault),
+        }
+    }
+
+    /// Keeps the profiles of a tenant from being counted again, if the request fails or is cancelled.
+    fn note_reported(self, tenant: &TenantId) {
+        if let Sender::Client(trace) = self {
+            let mut facts = trace.facts();
+            facts.profiles.retain(|found| found.tenant != *tenant);
+            facts.is_reported = facts.profiles.is_empty();
+        }
     }
 }
 

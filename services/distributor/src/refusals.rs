@@ -1,87 +1,164 @@
-//! Remembers the services whose profiles were refused for their amount, so that their accepted profiles can say so.
-//!
-//! Most SDKs drop a refused profile. The figures of the service are then too low, and only a distributor knows that.
+//! The one place that all refused profiles and dropped parts pass. It counts them, logs them, lists them for Status, and
+//! gives their time a caveat. Most senders discard the response, so nobody else would know.
+
+mod cause;
+mod list;
+mod spread;
+#[cfg(test)]
+mod tests;
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use flamestore_clock::Clock;
+use flamestore_formats::IngestParams;
 use flamestore_ingest::annotations;
-use flamestore_model::{Annotation, Fault, FaultId, TenantId};
-use quick_cache::sync::Cache;
-use xxhash_rust::xxh3::xxh3_64;
+use flamestore_ingest::labels::MAX_CLIENT_LABELS;
+use flamestore_model::labels::names::SERVICE_NAME;
+use flamestore_model::time::SECOND_NANOS;
+use flamestore_model::{Annotation, Fault, FaultId, TenantId, TimeRange, time_text};
+use flamestore_report::targets::RefusalRow;
+use flamestore_rpc::{FoundProfiles, PushFacts, PushObserver};
 
-/// Profiles are annotated for this time after a refusal. It is twice the longest usual interval of an SDK.
-const REMEMBER_FOR: Duration = Duration::from_secs(120);
-const LOG_INTERVAL: Duration = Duration::from_secs(600);
-const MAX_SERVICES: usize = 16_384;
-const MAX_LOGGED_CHARS: usize = 200;
+use crate::DistributorParts;
+use crate::metrics::DistributorMetrics;
+pub(crate) use cause::Cause;
+use list::RefusalList;
+use spread::SpreadTimes;
+
+/// The longest usual interval of an SDK. A profile is taken to be of this time before its arrival.
+const INTERVAL_NANOS: i64 = 60 * SECOND_NANOS;
+/// Profiles are annotated for this time after a refusal.
+const ANNOTATE_NANOS: i64 = 2 * INTERVAL_NANOS;
+/// Longer names of services are cut.
+const MAX_SERVICE_BYTES: usize = 256;
+
+/// Profiles of one service that were not stored, or not whole.
+pub(crate) struct Refusal<'a> {
+    /// `None` if the request has no valid credential or tenant.
+    pub(crate) tenant: Option<&'a TenantId>,
+    /// Empty if it is unknown.
+    pub(crate) service: &'a str,
+    pub(crate) cause: Cause<'a>,
+    pub(crate) profiles: u64,
+    /// The time of the profiles, if the request states it.
+    pub(crate) time: Option<TimeRange>,
+    /// The sender is known to send them again, so figures will not lack them.
+    pub(crate) is_repeated: bool,
+}
+
+impl<'a> Refusal<'a> {
+    /// Of one profile.
+    pub(crate) fn new(tenant: &'a TenantId, service: &'a str, cause: Cause<'a>) -> Self {
+        Refusal { tenant: Some(tenant), service, cause, profiles: 1, time: None, is_repeated: false }
+    }
+}
 
 pub(crate) struct Refusals {
     clock: Arc<dyn Clock>,
-    /// By the tenant and the hash of the service.
-    last: Cache<(TenantId, u64), Last>,
-}
-
-/// The monotonic times of the last refusal of a service, and of the last one that was logged.
-#[derive(Clone, Copy)]
-struct Last {
-    refused_nanos: u64,
-    logged_nanos: u64,
+    metrics: Arc<DistributorMetrics>,
+    list: RefusalList,
+    pub(crate) times: SpreadTimes,
 }
 
 impl Refusals {
-    pub(crate) fn new(clock: Arc<dyn Clock>) -> Self {
-        Refusals { clock, last: Cache::new(MAX_SERVICES) }
+    pub(crate) fn new(parts: &DistributorParts) -> Self {
+        Refusals {
+            clock: parts.clock.clone(),
+            metrics: parts.metrics.clone(),
+            list: RefusalList::new(parts.clock.clone()),
+            times: SpreadTimes::new(parts.cluster.clone(), parts.peers.clone()),
+        }
     }
 
-    /// Ignores invalid profiles, and quotas, which have their own annotation.
-    pub(crate) fn add(&self, tenant: &TenantId, service: &str, fault: &Fault) {
-        use FaultId::{LogBusy, LogFull, MemoryFull, Overloaded, RateLimited, TooManySeries};
-        if !matches!(fault.id, RateLimited | TooManySeries | Overloaded | MemoryFull | LogBusy | LogFull) {
+    pub(crate) fn add(&self, refusal: Refusal<'_>) {
+        let Refusal { tenant, cause, profiles, time, is_repeated, .. } = refusal;
+        let service = cut(refusal.service, MAX_SERVICE_BYTES);
+        let tenant_name = tenant.map_or("", TenantId::as_str);
+        self.list.add(tenant_name, service, cause, profiles);
+        let Cause::Refused(fault) = cause else { return };
+        self.metrics.refused_profiles_total.with([tenant_name, fault.id.as_str()]).inc_by(profiles);
+        // A request without a credential must not be able to stop the gates of a service.
+        let Some(tenant) = tenant else { return };
+        if service.is_empty() || is_repeated {
             return;
         }
-        let (key, now_nanos) = (key(tenant, service), self.clock.monotonic_nanos());
-        let logged = self.last.get(&key).map(|last| last.logged_nanos);
-        let logged_nanos = logged.filter(|nanos| self.clock.since(*nanos) < LOG_INTERVAL).unwrap_or_else(|| {
-            let service: String = service.chars().take(MAX_LOGGED_CHARS).collect();
-            tracing::warn!(%tenant, ?service, %fault, "profiles of a service are refused");
-            now_nanos
-        });
-        self.last.insert(key, Last { refused_nanos: now_nanos, logged_nanos });
+        let now_nanos = self.clock.now_nanos();
+        // A sender with a wrong clock states another time than the one that lacks its profiles.
+        self.times.add(tenant, service, TimeRange { from_nanos: now_nanos - INTERVAL_NANOS, to_nanos: now_nanos });
+        if let Some(time) = time.filter(|time| time.from_nanos < now_nanos) {
+            self.times.add(tenant, service, TimeRange { to_nanos: time.to_nanos.min(now_nanos), ..time });
+        }
     }
 
-    /// Returns the annotation for a profile that is accepted now, if it needs one.
+    /// Like [`Refusals::add`], for profiles of this size that have no report of their own with the discarded samples.
+    pub(crate) fn add_undecoded(&self, refusal: Refusal<'_>, bytes: usize) {
+        if let (Some(tenant), Cause::Refused(fault)) = (refusal.tenant, refusal.cause)
+            && let Some(reason) = fault.discard
+        {
+            // Without bytes, alerts take it for samples of a stored profile.
+            self.metrics.discarded(tenant, reason, refusal.profiles, bytes.max(1) as u64);
+        }
+        self.add(refusal);
+    }
+
+    /// Returns the annotation for a profile that is accepted now, if it needs one. It makes the caveat durable.
     pub(crate) fn annotation(&self, tenant: &TenantId, service: &str) -> Option<Annotation> {
-        let last = self.last.get(&key(tenant, service))?;
-        (self.clock.since(last.refused_nanos) <= REMEMBER_FOR).then(annotations::refused)
+        let last = self.times.last(tenant, cut(service, MAX_SERVICE_BYTES))?;
+        (last.to_nanos >= self.clock.now_nanos() - ANNOTATE_NANOS).then(annotations::refused)
+    }
+
+    pub(crate) fn rows(&self) -> Vec<RefusalRow> {
+        self.list.rows()
     }
 }
 
-fn key(tenant: &TenantId, service: &str) -> (TenantId, u64) {
-    (tenant.clone(), xxh3_64(service.as_bytes()))
+impl PushObserver for Refusals {
+    fn refused(&self, push: &PushFacts, fault: &Fault) {
+        let params = IngestParams::from_pairs(form_urlencoded::parse(push.uri.query().unwrap_or("").as_bytes()));
+        let whole = Refusal {
+            tenant: push.tenant.as_ref(),
+            service: "",
+            cause: Cause::Refused(fault),
+            profiles: 1,
+            time: stated_time(&params, self.clock.now_nanos()),
+            is_repeated: repeats_smaller(push, fault),
+        };
+        if push.profiles.is_empty() {
+            return self.add_undecoded(Refusal { service: service_of(&params.likely_labels()), ..whole }, push.bytes);
+        }
+        for FoundProfiles { tenant, labels, count } in &push.profiles {
+            let refusal = Refusal { tenant: Some(tenant), service: service_of(labels), profiles: *count, ..whole };
+            self.add_undecoded(refusal, push.bytes / push.profiles.len());
+        }
+    }
 }
 
-#[cfg(test)]
-mod tests {
-    use flamestore_clock::ManualClock;
+/// Returns the service in labels that may be invalid. It is empty if there is none.
+pub(crate) fn service_of(labels: &[(String, String)]) -> &str {
+    let labels = &labels[..labels.len().min(MAX_CLIENT_LABELS)];
+    let value = |wanted: &str| labels.iter().find(|(name, _)| name == wanted).map(|(_, value)| value.as_str());
+    value(SERVICE_NAME).or_else(|| value("service.name")).unwrap_or("")
+}
 
-    use super::*;
+/// `flamectl` sends a file again in smaller parts if it is too large, and otherwise fails in front of its user.
+pub(crate) fn repeats_smaller(push: &PushFacts, fault: &Fault) -> bool {
+    use FaultId::{BodyTooLarge, ProfileTooLarge, TooManySamples, UnfoldsTooLarge};
+    let is_flamectl = push.user_agent.as_ref().is_some_and(|agent| agent.as_bytes().starts_with(b"flamectl/"));
+    is_flamectl && matches!(fault.id, BodyTooLarge | ProfileTooLarge | TooManySamples | UnfoldsTooLarge)
+}
 
-    #[test]
-    fn only_a_service_that_was_refused_for_its_amount_is_annotated_for_two_minutes() {
-        let clock = ManualClock::at_nanos(0);
-        let refusals = Refusals::new(clock.clone());
-        let [ours, theirs] = ["ours", "theirs"].map(|name| TenantId::parse(name).unwrap());
-        refusals.add(&ours, "batch", &Fault::of(FaultId::RateLimited, "too fast"));
-        refusals.add(&ours, "shop", &Fault::of(FaultId::DuplicateLabel, "invalid"));
+fn stated_time(params: &IngestParams, now_nanos: i64) -> Option<TimeRange> {
+    let read = |text: &str| time_text::parse_parameter("", text, now_nanos).ok().filter(|nanos| *nanos > 0);
+    let from_nanos = read(&params.from).or_else(|| read(&params.until))?;
+    Some(time_of(from_nanos, read(&params.until).unwrap_or(from_nanos).saturating_sub(from_nanos)))
+}
 
-        clock.advance(Duration::from_secs(120));
-        assert_eq!(refusals.annotation(&ours, "batch"), Some(annotations::refused()));
-        assert_eq!(refusals.annotation(&ours, "shop"), None);
-        assert_eq!(refusals.annotation(&theirs, "batch"), None);
+/// A wrong end must not give the caveat to years.
+pub(crate) fn time_of(from_nanos: i64, duration_nanos: i64) -> TimeRange {
+    TimeRange { from_nanos, to_nanos: from_nanos.saturating_add(duration_nanos.clamp(0, INTERVAL_NANOS)) }
+}
 
-        clock.advance(Duration::from_secs(1));
-        assert_eq!(refusals.annotation(&ours, "batch"), None);
-    }
+fn cut(text: &str, max_bytes: usize) -> &str {
+    let end = (0..=max_bytes.min(text.len())).rfind(|at| text.is_char_boundary(*at));
+    &text[..end.unwrap_or(0)]
 }

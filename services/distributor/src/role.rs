@@ -16,13 +16,14 @@ use crate::grpc::PusherRpc;
 use crate::metrics::DistributorMetrics;
 use crate::namespaces::NamespaceTenants;
 use crate::otlp_grpc::OtlpProfilesRpc;
+use crate::rates::RateMetrics;
 use crate::scrape::{ScrapeMetrics, Scrapers};
 use crate::{Distributor, DistributorParts, http, otlp, otlp_http};
 
 pub const ROLE: RoleSpec = RoleSpec {
     role: Role::Distributor,
     memory: &[MemoryUse::Requests],
-    metrics: &[Metrics::add::<DistributorMetrics>, Metrics::add::<ScrapeMetrics>],
+    metrics: &[Metrics::add::<DistributorMetrics>, Metrics::add::<RateMetrics>, Metrics::add::<ScrapeMetrics>],
     needs: Some(Role::Ingester),
     member_id: None,
     build: |context| Box::pin(async { Ok(Arc::new(DistributorRole::new(context)?) as _) }),
@@ -68,13 +69,15 @@ impl Component for DistributorRole {
             endpoints.grpc.add(OtlpProfilesRpc::new(distributor.clone(), max_bytes), Access::Write);
             endpoints.add_http(otlp_http::routes(distributor.clone())?);
             endpoints.http_services.push(otlp::SERVICE);
+            endpoints.push_observer = Some(distributor.refusals.clone());
         }
         Ok(())
     }
 
     async fn run(&self, stop: CancellationToken) -> Result<(), Fault> {
-        let Distributor { ring, gates, .. } = &*self.distributor;
-        stop.run_until_cancelled(futures::future::join3(self.scrapers.run(), ring.run(), gates.rate.run())).await;
+        let Distributor { ring, gates, refusals, .. } = &*self.distributor;
+        let all = futures::future::join4(self.scrapers.run(), ring.run(), gates.rate.run(), refusals.times.run());
+        stop.run_until_cancelled(all).await;
         Ok(())
     }
 
@@ -84,6 +87,7 @@ impl Component for DistributorRole {
 
     fn update_metrics(&self) {
         self.scrapers.update_metrics();
+        self.distributor.gates.rate.update_metrics(&self.context.metrics.get());
         let ingesters = self.context.cluster.ring(Role::Ingester).len();
         self.context.metrics.get::<DistributorMetrics>().ingester_clients.set(gauge(ingesters));
     }

@@ -236,6 +236,7 @@ impl DistributorHandler for Scrapers {
             problems: self.discovery_problems(),
             partial: false,
             refused: self.context.refused_peers(),
+            refusals: self.pusher.distributor.refusals.rows(),
         }
     }
 }

@@ -7,8 +7,8 @@ use clap::{Args, ColorChoice, Parser, Subcommand};
 
 use crate::{
     advice, blocks, calls, completions, debuginfo, delete, diff, endpoints, growth, import, labels, lines, login,
-    losses, man, members, open, pgo, push, query, record, regressions, series, spans, targets, times, token, top,
-    types, watch,
+    losses, man, members, open, pgo, push, query, record, refusals, regressions, series, spans, targets, times, token,
+    top, types, watch,
 };
 
 /// Record, open, push, query and compare profiles.
@@ -104,6 +104,7 @@ pub(crate) enum Command {
     Delete(delete::Delete),
     RemoveTenant(delete::RemoveTenant),
     Targets(targets::Targets),
+    Refusals(refusals::Refusals),
     Members(members::Members),
     Losses(losses::Losses),
     Login(login::Login),

@@ -18,6 +18,7 @@ const GROUPS: [(&str, &[&str]); 5] = [
             "ready",
             "version",
             "targets",
+            "refusals",
             "members",
             "losses",
             "blocks",

@@ -51,6 +51,7 @@ mod quantity;
 mod query;
 mod record;
 mod reference;
+mod refusals;
 mod regressions;
 mod sample_filter;
 mod selector;
@@ -126,6 +127,7 @@ fn run(cli: Cli) -> Result<Exit, Failure> {
         Command::Series(ref args) => read(&client()?, |client| series::run(client, args)),
         Command::Labels(ref args) => read(&client()?, |client| labels::run(client, args)),
         Command::Types(ref args) => read(&client()?, |client| types::run(client, args)),
+        Command::Refusals(ref args) => refusals::run(&client()?, args),
         Command::Targets(ref args) => targets::run(&client()?, args),
         Command::Members(ref args) => members::run(&client()?, args),
         Command::Losses(ref args) => losses::run(&client()?, args),

@@ -48,6 +48,9 @@ pub(crate) fn run(client: &Client, args: &Targets) -> Result<Exit, Failure> {
             columns::plain(&format!("requests of {address} are refused ({requests} so far): {message}"))
         );
     }
+    if !report.refusals.is_empty() {
+        note!("flamectl: some profiles were refused or dropped: see `flamectl refusals`");
+    }
     Ok(if report.partial { Exit::Partial } else { Exit::Done })
 }
 

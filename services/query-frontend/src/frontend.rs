@@ -133,6 +133,7 @@ impl Queriers for Frontend {
         let of_tenants = tenants.iter().zip(all.iter().map(|limits| &**limits));
         let mut limits = QueryLimits::new(of_tenants, self.context.clock.now_nanos());
         limits.values.averages_gauges = !self.context.config.querier.sum_gauges;
+        limits.set_refused_times(|tenant| self.context.peers.local.refused_times.of_tenant(tenant));
         limits
     }
 

@@ -27,7 +27,7 @@ test('members of a cluster are shown, and one that is gone is forgotten after a 
   await expect(rows).toHaveCount(2);
   await expect(rows.filter({ hasText: 'two' })).toContainText(/active.*ingester 100 %/);
   await expect(page.getByText('Only processes with the role distributor know this')).toBeVisible();
-  await expect(page.getByText('Profiles since the start')).toHaveCount(0);
+  await expect(page.getByText('Profiles stored since the start')).toHaveCount(0);
   await two.stop();
   await page.getByRole('button', { name: 'Forget two' }).click();
   await expect(rows).toHaveCount(2);

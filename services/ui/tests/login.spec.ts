@@ -217,10 +217,12 @@ test('Status counts the pushes that were refused for their credentials', async (
   }
   await page.goto('status?tenant=shop');
   await logIn(page, 'root');
-  await expect(page.getByRole('region', { name: /^Refused/ }).locator('tbody tr')).toHaveText([
+  await expect(page.getByRole('region', { name: /^Refused credentials/ }).locator('tbody tr')).toHaveText([
     'no credential missing3',
     'a credential without the role writer missing_role1',
   ]);
+  const rows = page.getByRole('region', { name: 'Refused or dropped profiles' }).locator('tbody tr');
+  await expect(rows.filter({ hasText: 'no-credential' })).toHaveText(/^lostunknown3.*send a valid token/);
 });
 
 test('a writer is told that it cannot read', async ({ page }) => {

@@ -129,8 +129,8 @@ impl Mark {
         id: "refused-profiles",
         title: "Refused profiles",
         names_type: false,
-        text: "A limit or an overload has refused some profiles. Unless their sender has repeated them, the figures are \
-               too low.",
+        text: "The server has refused some profiles. Unless their sender has repeated them, the figures are too low. \
+               Status and flamectl refusals say why.",
     };
 
     pub const V8_CLOCK: Mark = Mark {
@@ -173,8 +173,24 @@ impl Mark {
         text: "Datadog's profiler for Python misses much of the time of short handlers, so comparisons and findings do \
                not use its counts of requests.",
     };
+    pub const WRONG_COUNTS: Mark = Mark {
+        bit: 20,
+        id: "wrong-counts",
+        title: "Minutes left out",
+        names_type: false,
+        text: "In some minutes, the counts of requests do not fit the profiles, as after a spike of a counter. The \
+               requests and the cost of each follow from the other minutes.",
+    };
+    pub const REDUCED_PROFILES: Mark = Mark {
+        bit: 24,
+        id: "reduced-profiles",
+        title: "Reduced profiles",
+        names_type: false,
+        text: "Some profiles exceeded a limit of size. Their totals are exact, but cheap spans have lost their ids, and \
+               the figures of rare stacks can be estimates.",
+    };
 
-    pub const ALL: [Mark; 20] = [
+    pub const ALL: [Mark; 22] = [
         Mark::GUESSED_DURATION,
         Mark::ASSUMED_RATE,
         Mark::ASSUMED_CLOCK,
@@ -189,12 +205,14 @@ impl Mark {
         Mark::CUT_STACKS,
         Mark::SHIFTED_CPU,
         Mark::ROUGH_ENDPOINTS,
+        Mark::WRONG_COUNTS,
         Mark::PART_OF_RANGE,
         Mark::ROUGH_DIVISION,
         Mark::TWO_PROFILERS,
         Mark::UNEQUAL_TIMES,
         Mark::POSSIBLE_PAUSES,
         Mark::REFUSED_PROFILES,
+        Mark::REDUCED_PROFILES,
     ];
 
     pub fn with_id(id: &str) -> Option<Mark> {

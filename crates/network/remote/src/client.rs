@@ -28,6 +28,7 @@ use crate::network::PeerConnection;
 use crate::peer::{Outcome, Peer, RunOutput, SessionAction};
 use crate::push_queue::{Caller, PushOutcome, PushQueue};
 use crate::recipient::{self, AddRecipient};
+use crate::refused_times::RefusedTime;
 use crate::server::MAX_MESSAGE_BYTES;
 use crate::unresponsive::Unresponsive;
 use crate::{answer, fault, lookup, memory, query, upload};
@@ -187,6 +188,19 @@ impl Peer for GrpcPeer {
         let request = wire::ChargeRequest { admitted: admitted.collect() };
         // Its success must not end the avoidance of a member whose other roles are slow. The caller has a timeout.
         let response = self.client().charge(request).await.map_err(|status| self.unreachable(status))?;
+        fault::check(response.into_inner().fault)
+    }
+
+    async fn note_refused(&self, times: &[RefusedTime]) -> Result<(), Fault> {
+        let times = times.iter().map(|RefusedTime { tenant, service, range }| wire::RefusedTime {
+            tenant: tenant.to_string(),
+            service: service.clone(),
+            from_nanos: range.from_nanos,
+            to_nanos: range.to_nanos,
+        });
+        let request = wire::NoteRefusedRequest { times: times.collect() };
+        // As for `charge`, the caller has a timeout.
+        let response = self.client().note_refused(request).await.map_err(|status| self.unreachable(status))?;
         fault::check(response.into_inner().fault)
     }
 }

@@ -16,6 +16,7 @@ mod peers;
 mod push_queue;
 pub mod query;
 mod recipient;
+mod refused_times;
 mod server;
 mod strings;
 mod unresponsive;
@@ -30,4 +31,5 @@ pub use local::{
 pub use network::{Network, PeerConnection, TcpNetwork, not_connected};
 pub use peer::{Outcome, Peer, RunOutput, SessionAction, can_try_another, is_unreachable, no_member};
 pub use peers::Peers;
+pub use refused_times::{RefusedTime, RefusedTimes};
 pub use server::StoreServer;

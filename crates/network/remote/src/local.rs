@@ -18,6 +18,7 @@ use flamestore_tasks::Priority;
 
 use crate::failover::SignsOfLife;
 use crate::peer::{Outcome, Peer, RunOutput, SessionAction};
+use crate::refused_times::{RefusedTime, RefusedTimes};
 
 /// The calls of [`Peer`] that an ingester handles.
 #[async_trait]
@@ -125,6 +126,7 @@ pub struct LocalRoles {
     pub distributor: HandlerSlot<dyn DistributorHandler>,
     pub rates: HandlerSlot<dyn RateHandler>,
     pub sessions: HandlerSlot<dyn SessionHandler>,
+    pub refused_times: RefusedTimes,
     /// Each running read of heads or blocks holds a clone.
     reading: Arc<()>,
     is_waiting_for_bucket: AtomicBool,
@@ -143,6 +145,7 @@ impl LocalRoles {
             distributor: HandlerSlot::default(),
             rates: HandlerSlot::default(),
             sessions: HandlerSlot::default(),
+            refused_times: RefusedTimes::default(),
             reading: Arc::default(),
             is_waiting_for_bucket: AtomicBool::default(),
         })
@@ -229,6 +232,11 @@ impl Peer for LocalRoles {
 
     async fn charge(&self, admitted: &[(TenantId, u64)]) -> Result<(), Fault> {
         self.rates.get()?.charge(admitted);
+        Ok(())
+    }
+
+    async fn note_refused(&self, times: &[RefusedTime]) -> Result<(), Fault> {
+        times.iter().cloned().for_each(|time| self.refused_times.add(time));
         Ok(())
     }
 

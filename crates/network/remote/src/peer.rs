@@ -12,6 +12,7 @@ use flamestore_rpc::SessionId;
 use flamestore_tasks::Priority;
 
 use crate::failover::SignsOfLife;
+use crate::refused_times::RefusedTime;
 
 /// Calls fail with `PartUnreachable` if the member does not respond or lacks the role.
 #[async_trait]
@@ -62,6 +63,9 @@ pub trait Peer: Send + Sync {
 
     /// Charges the rate limits of a distributor with the bytes that the caller has admitted.
     async fn charge(&self, admitted: &[(TenantId, u64)]) -> Result<(), Fault>;
+
+    /// Tells a member of any role the times of which the caller has refused profiles.
+    async fn note_refused(&self, times: &[RefusedTime]) -> Result<(), Fault>;
 
     /// Makes a member that uses the bucket check or end a session of the UI. Returns whether the session has ended.
     async fn session(&self, session: SessionId, action: SessionAction) -> Result<bool, Fault>;

@@ -8,7 +8,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use flamestore_contract::{AnswerPart, Health, Query, Scope, UnreadableBlock, produce};
 use flamestore_memory::{DecodeBudget, Reservation};
-use flamestore_model::{Fault, TenantId};
+use flamestore_model::{Fault, TenantId, TimeRange};
 use flamestore_proto::flamestore::internal::v1 as wire;
 use flamestore_rpc::SessionId;
 use flamestore_tasks::{Priority, QueryQueue};
@@ -28,6 +28,7 @@ use crate::local::LocalRoles;
 use crate::network::Network;
 use crate::peer::{Peer, SessionAction};
 use crate::recipient::CheckRecipient;
+use crate::refused_times::RefusedTime;
 use crate::strings::fixed;
 use crate::{answer, fault, lookup, memory, query, upload};
 
@@ -247,6 +248,21 @@ impl Store for StoreServer {
             self.local.charge(&admitted).await
         };
         Ok(Response::new(wire::ChargeResponse { fault: charged.await.err().as_ref().map(fault::to_wire) }))
+    }
+
+    async fn note_refused(
+        &self,
+        request: Request<wire::NoteRefusedRequest>,
+    ) -> Result<Response<wire::NoteRefusedResponse>, Status> {
+        let noted = async {
+            let mut times = Vec::new();
+            for wire::RefusedTime { tenant, service, from_nanos, to_nanos } in request.into_inner().times {
+                let range = TimeRange { from_nanos, to_nanos };
+                times.push(RefusedTime { tenant: TenantId::parse(&tenant)?, service, range });
+            }
+            self.local.note_refused(&times).await
+        };
+        Ok(Response::new(wire::NoteRefusedResponse { fault: noted.await.err().as_ref().map(fault::to_wire) }))
     }
 
     async fn flush(&self, request: Request<wire::FlushRequest>) -> Result<Response<wire::FlushResponse>, Status> {

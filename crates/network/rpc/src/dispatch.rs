@@ -29,6 +29,7 @@ use crate::internal::{self, is_internal};
 use crate::methods::{Method, Methods};
 use crate::observe::{RequestObserver, Watch};
 use crate::paths::{self, PathPrefix};
+use crate::pushes::{PushObserver, PushTrace, PushWatch};
 use crate::response_budget::ResponseBudget;
 use crate::route_table::{DeclaredRoute, RouteTable};
 use crate::routes::{Access, ErrorFormat};
@@ -64,6 +65,7 @@ pub(crate) struct Inner {
     pub(crate) guard: Guard,
     pub(crate) tenancy: Tenancy,
     pub(crate) observer: Arc<dyn RequestObserver>,
+    pub(crate) push_observer: Option<Arc<dyn PushObserver>>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) internal: Option<axum::Router>,
 }
@@ -112,10 +114,18 @@ impl ProcessService {
         let (protocol, watch) = (target.protocol, self.watch(&request, target.label.clone()));
         let (report, is_head) = (QueryReport::default(), request.method() == http::Method::HEAD);
         request.extensions_mut().insert(report.clone());
+        let is_push = target.access == Access::Write && request.method() == http::Method::POST;
+        let push = match &self.inner.push_observer {
+            Some(observer) if is_push => Some(PushWatch::start(&**observer, &mut request)),
+            _ => None,
+        };
         let mut response = match AssertUnwindSafe(self.check(target, request)).catch_unwind().await {
             Ok(response) => response,
             Err(_) => Self::panicked(protocol),
         };
+        if let Some(push) = push {
+            push.finish(&response);
+        }
         report::add_headers(&report, response.headers_mut());
         // hyper would send the body of an error over HTTP/2, which clients treat as a protocol error.
         if is_head {
@@ -215,6 +225,9 @@ impl ProcessService {
 
     async fn dispatch(&self, target: &Target<'_>, mut parts: Parts, body: Body) -> Response<Body> {
         let inner = &self.inner;
+        if let Some(trace) = parts.extensions.get::<PushTrace>() {
+            trace.facts().tenant = Tenants::of(&parts.extensions).and_then(|it| it.single().cloned()).ok();
+        }
         // This budget and its reservations exist until the response is complete.
         let request_budget = inner.decode_budget.as_ref().map(DecodeBudget::request_budget).unwrap_or_default();
         parts.extensions.insert(request_budget.clone());

@@ -6,6 +6,7 @@ mod reference;
 use std::borrow::Cow;
 use std::error::Error;
 use std::fmt::Write;
+use std::sync::Arc;
 
 use axum::body::Body;
 use flamestore_model::{Fault, FaultId, Kind};
@@ -145,7 +146,40 @@ pub fn plain_response(fault: Fault) -> Response<Body> {
     if let Some(secs) = retry_after_secs(&fault) {
         headers.insert(RETRY_AFTER, secs.into());
     }
+    with_fault(response, fault)
+}
+
+/// Attaches the fault that a response reports, for the observers of this process.
+pub fn with_fault(mut response: Response<Body>, fault: Fault) -> Response<Body> {
+    response.extensions_mut().insert(Arc::new(fault));
     response
+}
+
+/// Returns the error of a response in any protocol, if it has one in its head.
+pub(crate) fn fault_of_response(response: &Response<Body>) -> Option<Fault> {
+    if let Some(fault) = response.extensions().get::<Arc<Fault>>() {
+        return Some(fault.again());
+    }
+    if let Some(status) = Status::from_header_map(response.headers()) {
+        return (status.code() != Code::Ok).then(|| fault_of_status(&status));
+    }
+    let status = response.status();
+    (!status.is_success()).then(|| Fault::invalid(format!("a header of the request is not accepted: {status}")))
+}
+
+fn fault_of_status(status: &Status) -> Fault {
+    let id = match status.code() {
+        // Only tonic's own errors lack details, and it has this code for a message that it cannot read.
+        Code::Internal if status.details().is_empty() => FaultId::InvalidRequest,
+        code => id_of(status).unwrap_or(FaultId::of_kind(kind_of(code))),
+    };
+    let message = status.message();
+    Fault::of(id, message.strip_suffix(&format!(" ({})", id.as_str())).unwrap_or(message).to_owned())
+}
+
+fn id_of(status: &Status) -> Option<FaultId> {
+    let id = status.metadata().get(ERROR_NAME)?;
+    FaultId::ALL.iter().copied().find(|known| id == known.as_str())
 }
 
 /// Like [`plain_response`], for a protocol that carries only the message.
@@ -180,8 +214,14 @@ fn retry_after_secs(fault: &Fault) -> Option<u32> {
 
 /// Adds an error id to errors that libraries return. It is the general id for the gRPC code.
 pub(crate) fn name(code: Code, headers: &mut HeaderMap) {
-    let kind = match code {
-        Code::Ok => return,
+    if code != Code::Ok {
+        let id = HeaderValue::from_static(FaultId::of_kind(kind_of(code)).as_str());
+        headers.entry(ERROR_HEADER).or_insert(id);
+    }
+}
+
+fn kind_of(error: Code) -> Kind {
+    match error {
         Code::Cancelled => Kind::Cancelled,
         Code::InvalidArgument | Code::FailedPrecondition => Kind::Invalid,
         // tonic uses both codes for messages that are too large.
@@ -194,10 +234,8 @@ pub(crate) fn name(code: Code, headers: &mut HeaderMap) {
         Code::Unavailable => Kind::Unavailable,
         Code::DataLoss => Kind::Corrupt,
         Code::Unauthenticated => Kind::Unauthenticated,
-        Code::Unknown | Code::Internal => Kind::Internal,
-    };
-    let id = HeaderValue::from_static(FaultId::of_kind(kind).as_str());
-    headers.entry(ERROR_HEADER).or_insert(id);
+        Code::Ok | Code::Unknown | Code::Internal => Kind::Internal,
+    }
 }
 
 /// Converts a gRPC status to a Connect error.
@@ -206,7 +244,7 @@ pub(crate) fn connect_response(status: &Status) -> Response<Body> {
     let mut response = json_response(connect_http(code), error_json(connect_word(code), status.message()));
     forward_metadata(status.metadata().as_ref(), response.headers_mut());
     name(status.code(), response.headers_mut());
-    response
+    with_fault(response, fault_of_status(status))
 }
 
 /// gRPC has one code for rate limits and size limits. The error id tells them apart; tonic's own errors have none.
@@ -214,9 +252,7 @@ fn connect_code(status: &Status) -> Code {
     if status.code() != Code::ResourceExhausted {
         return status.code();
     }
-    let id = status.metadata().get(ERROR_NAME);
-    let id = id.and_then(|id| FaultId::ALL.iter().find(|known| id == known.as_str()));
-    error_mapping(id.map_or(Kind::TooLarge, |id| id.entry().kind)).connect
+    error_mapping(id_of(status).map_or(Kind::TooLarge, |id| id.entry().kind)).connect
 }
 
 /// Copies the metadata of a handler, without the headers of the gRPC protocol.
@@ -337,6 +373,19 @@ mod tests {
         }
         let foreign = connect_response(&Status::out_of_range("message too long"));
         assert_eq!(foreign.headers()[ERROR_HEADER], "too-large");
+    }
+
+    #[test]
+    fn every_error_is_read_back_from_the_response_of_every_protocol() {
+        for id in FaultId::ALL {
+            let fault = || Fault::of(*id, "a message");
+            let grpc = to_status(fault()).into_http();
+            for response in [plain_response(fault()), connect_response(&to_status(fault())), grpc] {
+                let read = fault_of_response(&response).unwrap();
+                assert_eq!((read.id, &*read.message), (*id, "a message"));
+            }
+        }
+        assert!(fault_of_response(&Status::ok("").into_http()).is_none());
     }
 
     #[test]

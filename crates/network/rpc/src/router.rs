@@ -17,6 +17,7 @@ use crate::health::AlwaysServing;
 use crate::methods::Methods;
 use crate::observe::{RequestObserver, SilentRequestObserver};
 use crate::paths::PathPrefix;
+use crate::pushes::PushObserver;
 use crate::response_budget::ResponseBudget;
 use crate::route_table::RouteTable;
 use crate::routes::{Access, HttpRoutes, RpcRoutes};
@@ -33,6 +34,7 @@ pub struct Router {
     guard: Guard,
     tenancy: Tenancy,
     observer: Arc<dyn RequestObserver>,
+    push_observer: Option<Arc<dyn PushObserver>>,
     clock: Arc<dyn Clock>,
     caps: BodyCaps,
     max_timeout: Option<Duration>,
@@ -53,6 +55,7 @@ impl Router {
             guard: Guard::default(),
             tenancy: Tenancy::Single,
             observer: Arc::new(SilentRequestObserver),
+            push_observer: None,
             clock: Arc::new(SystemClock::default()),
             caps: BodyCaps::default(),
             max_timeout: None,
@@ -87,6 +90,13 @@ impl Router {
     #[must_use]
     pub fn observer(mut self, observer: Arc<dyn RequestObserver>) -> Self {
         self.observer = observer;
+        self
+    }
+
+    /// Sets the receiver of the failed requests to routes with [`Access::Write`].
+    #[must_use]
+    pub fn push_observer(mut self, observer: Option<Arc<dyn PushObserver>>) -> Self {
+        self.push_observer = observer;
         self
     }
 
@@ -188,6 +198,7 @@ impl Router {
             guard: self.guard,
             tenancy: self.tenancy,
             observer: self.observer,
+            push_observer: self.push_observer,
             clock: self.clock,
             caps: self.caps,
             max_timeout: self.max_timeout,

@@ -98,7 +98,7 @@ fn checks(report: &RegressionReport) -> Vec<String> {
     let statuses = [
         (CheckStatus::Examined, "Examined"),
         (CheckStatus::Insufficient, "Too little data to judge"),
-        (CheckStatus::Partial, "Partly unreadable"),
+        (CheckStatus::Partial, "Partly unreadable or refused"),
         (CheckStatus::Skipped, "Skipped"),
     ];
     let note = |(status, title): (CheckStatus, &str)| {

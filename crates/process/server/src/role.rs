@@ -7,7 +7,7 @@ use flamestore_clock::Rng;
 use flamestore_config::{Config, Role};
 use flamestore_memory::MemoryUse;
 use flamestore_model::Fault;
-use flamestore_rpc::{HttpRoutes, RpcRoutes};
+use flamestore_rpc::{HttpRoutes, PushObserver, RpcRoutes};
 use flamestore_telemetry::Metrics;
 use futures::future::BoxFuture;
 use tokio_util::sync::CancellationToken;
@@ -74,6 +74,7 @@ pub struct Endpoints {
     pub(crate) http: HttpRoutes,
     /// gRPC services whose Connect calls go to the HTTP routes.
     pub http_services: Vec<&'static str>,
+    pub push_observer: Option<Arc<dyn PushObserver>>,
 }
 
 impl Endpoints {

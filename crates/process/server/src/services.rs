@@ -69,7 +69,7 @@ pub(crate) fn build(
         origins: own_origins(config),
         observer: Some(refusals.clone()),
     };
-    let router = |Endpoints { grpc, http, http_services }| {
+    let router = |Endpoints { grpc, http, http_services, push_observer }| {
         http_services
             .into_iter()
             .fold(Router::new(grpc), Router::plain_service)
@@ -78,6 +78,7 @@ pub(crate) fn build(
             .guard(guard.clone())
             .tenancy(tenancy(config))
             .observer(metrics.get::<RequestMetrics>())
+            .push_observer(push_observer)
             .clock(clock.clone())
             .max_timeout(config.querier.timeout)
             .body_budget(bodies.clone())

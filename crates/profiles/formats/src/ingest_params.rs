@@ -1,7 +1,11 @@
 //! Reads the query parameters of `/ingest`.
 
+use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::parameter;
 use flamestore_model::time::SECOND_NANOS;
+
+use crate::app_name::AppName;
+use crate::suffix;
 
 /// The supported query parameters of `/ingest`. Others that clients send (`aggregationType`, `spyVersion`) are ignored.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -88,6 +92,21 @@ impl IngestParams {
             misnamed,
         }
     }
+
+    /// Returns the labels of the name, with the service that it most likely means. They name an upload that cannot be decoded.
+    pub fn likely_labels(&self) -> Vec<(String, String)> {
+        let without_labels = || AppName::parse(self.name.split('{').next().unwrap_or_default());
+        let Ok(AppName { app, mut labels, .. }) = AppName::parse(&self.name).or_else(|_| without_labels()) else {
+            return Vec::new();
+        };
+        let service = match app.rsplit_once('.') {
+            Some((service, last)) if self.ignores_suffix || suffix::tree_type(last, 1).is_some() => service,
+            _ => &app,
+        };
+        // The first label of a name counts.
+        labels.push((SERVICE_NAME.to_owned(), service.to_owned()));
+        labels
+    }
 }
 
 /// Parses a rate such as `100`, `50.0` or `99 Hz`. SDKs send 0 if they do not know the rate.
@@ -105,6 +124,21 @@ fn period_of(rate: f64) -> i64 {
 mod tests {
     use super::*;
     use crate::ingest::DEFAULT_PERIOD_NANOS;
+
+    #[test]
+    fn a_name_tells_its_service_even_if_its_labels_are_broken() {
+        for (name, service) in [
+            ("shop.cpu{pod=a}", Some("shop")),
+            ("shop.example.com", Some("shop.example.com")),
+            ("app.cpu{service_name=shop}", Some("shop")),
+            ("shop.alloc_space{=a}", Some("shop")),
+            ("{pod=a}", None),
+        ] {
+            let labels = IngestParams::from_pairs([("name", name)]).likely_labels();
+            let found = labels.iter().find(|(label, _)| label == SERVICE_NAME);
+            assert_eq!(found.map(|(_, value)| value.as_str()), service, "{name}");
+        }
+    }
 
     #[test]
     fn parameters_have_defaults_and_the_first_value_of_a_key_is_used() {

@@ -8,8 +8,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use flamestore_clock::{Clock, Rng};
-use flamestore_model::FaultId;
 use flamestore_model::senders::INTERVAL_LABEL;
+use flamestore_model::{Fault, FaultId};
 use flamestore_pprof::declared_bytes;
 use flamestore_tasks::blocking;
 use futures::future::join_all;
@@ -56,6 +56,8 @@ pub struct Scraper {
     parts: ScrapeParts,
     pub board: Arc<Board>,
     submit: Box<dyn Fn(Recorded) + Send + Sync>,
+    /// Gets the reason if a profile was served, but cannot be submitted.
+    pub refused: Box<dyn Fn(Fault) + Send + Sync>,
     /// The time before the first measurement. It spreads the targets of a process over their interval.
     pub phase: Duration,
     /// The start of the process, if nobody has scraped it before. Otherwise the first snapshot is only the base of the next.
@@ -93,6 +95,7 @@ impl Scraper {
             parts: ScrapeParts { memory: parts.memory.for_target(), ..parts.clone() },
             board,
             submit,
+            refused: Box::new(drop),
             phase: Duration::ZERO,
             started_nanos: None,
             run_id: Mutex::default(),
@@ -245,8 +248,8 @@ impl Scraper {
         let ScrapeMemory { max_pprof_bytes, decoding, .. } = &self.parts.memory;
         let max_bytes = declared_bytes(&body.bytes).max(MIN_DECODING_BYTES / DECODED).min(*max_pprof_bytes);
         let reserved = decoding.reserve((max_bytes * DECODED).min(decoding.max_bytes()), MAX_WAIT).await;
-        let reserved =
-            reserved.ok_or_else(|| Problem::new(Reason::Limit, "no memory is free to decode the profile"))?;
+        let reserved = reserved
+            .ok_or_else(|| self.refuse(FaultId::MemoryFull, "no memory is free to decode the profile".into()))?;
         let target = self.target.clone();
         let own_labels = endpoint.labels.clone();
         let interval = target.interval_label(endpoint);
@@ -265,14 +268,22 @@ impl Scraper {
                 Ok(result)
             }
             Err(fault) if fault.id == FaultId::ProfileTooLarge => Err(self.too_large(endpoint)),
-            Err(fault) => Err(Problem::new(Reason::Profiler, format!("{} is no pprof: {fault}", endpoint.name()))),
+            Err(fault) => {
+                Err(self.refuse(FaultId::ProfileNotPprof, format!("{} is no pprof: {fault}", endpoint.name())))
+            }
         }
     }
 
     fn too_large(&self, endpoint: &ProfileEndpoint) -> Problem {
         let max_bytes = self.parts.memory.max_pprof_bytes;
         let message = format!("{} has more than {max_bytes} bytes, or repeats long texts too often", endpoint.name());
-        Problem::new(Reason::Limit, message)
+        self.refuse(FaultId::TooLarge, message)
+    }
+
+    /// Reports a lost profile, and returns the problem of its target.
+    fn refuse(&self, id: FaultId, message: String) -> Problem {
+        (self.refused)(Fault::of(id, message.clone()));
+        Problem::new(if id == FaultId::ProfileNotPprof { Reason::Profiler } else { Reason::Limit }, message)
     }
 
     async fn download(&self, endpoint: &ProfileEndpoint, stop: &CancellationToken) -> Scraped<ScrapedBody> {
@@ -301,7 +312,9 @@ impl Scraper {
         let name = endpoint.name();
         let (reason, message) = match status {
             Ok(_) if matches!(body.cut, Some(Cut::TooLarge)) => return Err(self.too_large(endpoint)),
-            Ok(_) if body.cut.is_some() => (Reason::Limit, format!("no memory is free to receive {name}")),
+            Ok(_) if body.cut.is_some() => {
+                return Err(self.refuse(FaultId::MemoryFull, format!("no memory is free to receive {name}")));
+            }
             Ok(StatusCode::OK) if body.bytes.trim_ascii_start().starts_with(b"<") => {
                 (Reason::Profiler, format!("{name} answers with HTML, such as a login page: check the URL"))
             }

@@ -59,6 +59,9 @@ pub(crate) struct TenantLimits {
     pub(crate) summaries_from_nanos: Option<i64>,
     pub(crate) includes_stripped: bool,
     pub(crate) fails_if_partial: bool,
+    /// The times of which profiles were lately refused, by service.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    refused_times: BTreeMap<String, Vec<TimeRange>>,
 }
 
 impl TenantLimits {
@@ -99,9 +102,20 @@ impl QueryLimits {
                 summaries_from_nanos: limits.summaries_from_nanos(now_nanos),
                 includes_stripped: limits.include_stripped_profiles,
                 fails_if_partial: limits.fail_partial_queries,
+                refused_times: BTreeMap::new(),
             });
         }
         all
+    }
+
+    pub fn set_refused_times(&mut self, of_tenant: impl Fn(&TenantId) -> BTreeMap<String, Vec<TimeRange>>) {
+        self.tenants.iter_mut().for_each(|tenant| tenant.refused_times = of_tenant(&tenant.id));
+    }
+
+    /// Whether profiles of a service in a range were lately refused. Annotations tell that only if later ones were stored.
+    pub(crate) fn has_refusals(&self, service: &str, range: TimeRange) -> bool {
+        let of_service = self.tenants.iter().filter_map(|tenant| tenant.refused_times.get(service));
+        of_service.flatten().any(|refused| refused.overlaps(range))
     }
 
     pub fn tenants(&self) -> Vec<TenantId> {

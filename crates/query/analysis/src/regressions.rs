@@ -17,8 +17,10 @@ mod screen;
 mod subjects;
 mod workloads;
 
-use flamestore_detect::{BASELINE_MS, LoadChange, MAX_DEPLOYS, Method, Sufficiency};
+use flamestore_detect::{BASELINE_MS, HistoryScope, LoadChange, MAX_DEPLOYS, Method, Sufficiency};
+use flamestore_flamegraph::quantity::QuantityOptions;
 use flamestore_model::labels::names::SPAN_NAME;
+use flamestore_model::marks::Mark;
 use flamestore_model::{Fault, Selector};
 use flamestore_report::regressions::{CheckStatus, DeployMark, Regression, RegressionReport, ServiceCheck};
 use flamestore_report::traffic::RequestVerdict;
@@ -91,6 +93,14 @@ fn limits_of(history: &StoredHistory<'_>, described: &Described) -> Option<Strin
     (!limits.is_empty()).then(|| limits.join("; "))
 }
 
+/// Refused profiles are often the most expensive ones, so the others prove nothing.
+async fn has_refusals(history: &StoredHistory<'_>, from_ms: i64, until_ms: i64) -> Result<bool, Fault> {
+    let (from_ms, until_ms) = history.stored_part(from_ms, until_ms);
+    let scope = HistoryScope { from_ms, until_ms, ..HistoryScope::default() };
+    let quantities = history.quantities(&scope, QuantityOptions::default()).await?;
+    Ok(quantities.total.summary.marks.contains(Mark::REFUSED_PROFILES))
+}
+
 fn load_words(LoadChange { version, change, .. }: &LoadChange) -> String {
     let percent = (100.0 * change.abs()).round();
     if *change > 0.0 {
@@ -151,11 +161,13 @@ impl Session {
         let deploys =
             if lists_deploys { history.deploys(rebuilds.as_ref(), from_ms, until_ms).await? } else { Vec::new() };
 
-        let partial = !self.report.completeness().is_complete();
+        let has_refusals = has_refusals(&history, from_ms, until_ms).await?;
+        let partial = has_refusals || !self.report.completeness().is_complete();
         let has_cut_stacks = self.report.completeness().lacks(&flamestore_model::Missing::Stacks);
         let (status, reason) = match sufficiency {
             _ if self.has_missed_data() => (CheckStatus::Partial, Some("some profiles could not be read")),
             _ if has_cut_stacks => (CheckStatus::Partial, Some("the stacks exceed querier.max_query_bytes")),
+            _ if has_refusals => (CheckStatus::Partial, Some("some profiles were refused: see flamectl refusals")),
             _ if history.misses_leaks && regressions.is_empty() => {
                 (CheckStatus::Insufficient, Some("the profiler sends only new objects, so it cannot see a leak"))
             }

@@ -8,6 +8,7 @@ use flamestore_contract::{
     Answer, AnswerPart, AnswerSender, AnswerStream, MergeLimits, QuantityQuery, Query, QueryResult, Reader, combine,
     produce, whole,
 };
+use flamestore_model::marks::Mark;
 use flamestore_model::selector::visible_series;
 use flamestore_model::short_types::TypePart;
 use flamestore_model::{
@@ -299,6 +300,16 @@ impl Session {
         Ok(())
     }
 
+    /// Marks the quantities of a single service. Those of several have only the marks of their stored profiles.
+    fn mark_refusals(&self, query: &Query, result: &mut QueryResult) {
+        if let (Query::Quantities(QuantityQuery { points, steps, .. }), QueryResult::Quantities(sum)) = (query, result)
+            && let Some(service) = points.select.selector.service()
+            && self.limits.has_refusals(service, steps.range)
+        {
+            sum.set_mark(Mark::REFUSED_PROFILES, true);
+        }
+    }
+
     pub(crate) fn note_truncation(&self, is_truncated: bool) {
         if is_truncated {
             self.report.add(Reads::default(), &Missing::Stacks.into());
@@ -310,7 +321,8 @@ impl Results<'_> {
     pub(crate) async fn next(&mut self) -> Result<Answer<QueryResult>, Fault> {
         match self.queries.next() {
             Some(query) if has_range(query) => {
-                let answer = whole(query, &mut self.parts, self.session.max_bytes).await?;
+                let mut answer = whole(query, &mut self.parts, self.session.max_bytes).await?;
+                self.session.mark_refusals(query, &mut answer.value);
                 self.session.note_truncation(answer.completeness.lacks(&Missing::Stacks));
                 Ok(answer)
             }

@@ -505,7 +505,7 @@ pub enum CheckStatus {
     Examined,
     /// There is too little data for a statement, or requests cost more at another traffic.
     Insufficient,
-    /// Some data could not be read.
+    /// Some data could not be read, or some profiles were refused.
     Partial,
     /// The time ran out, or a query failed.
     Skipped,

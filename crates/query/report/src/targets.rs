@@ -1,4 +1,4 @@
-//! The state of the programs and pods that distributors profile, and of the peers that they refuse.
+//! The state of the programs and pods that distributors profile, and of the profiles and peers that they refuse.
 
 use serde::{Deserialize, Serialize};
 
@@ -14,6 +14,26 @@ pub struct TargetsReport {
     pub partial: bool,
     /// The peers that were refused in the last day, the latest first.
     pub refused: Vec<RefusedPeer>,
+    /// The services and reasons with refused or dropped data in the last day, the latest first.
+    pub refusals: Vec<RefusalRow>,
+}
+
+/// The profiles of one service that were refused, or have lost a part, for one reason.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub struct RefusalRow {
+    /// Empty if the request had no valid credential or tenant.
+    pub tenant: String,
+    /// Empty if the request could not be read far enough.
+    pub service: String,
+    /// The id of an error, or a word that starts with `dropped-` if the push has succeeded.
+    pub reason: String,
+    /// The latest error.
+    pub message: String,
+    pub remedy: String,
+    /// A request whose profiles are unknown counts as one.
+    pub profiles: u64,
+    pub last_ms: i64,
 }
 
 /// The requests from one address that were refused for one reason.

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use flamestore_formats::{Arrival, Identity, RawProfile};
 use flamestore_model::labels::names::PROFILE_NAME;
-use flamestore_model::{FaultId, Kind, TenantId, requests};
+use flamestore_model::{Fault, FaultId, Kind, TenantId, requests};
 use flamestore_pprof::Spy;
 use flamestore_record::{Board, PushPauses, Recorded, Refusal, Sink};
 use flamestore_server::Context;
@@ -12,6 +12,7 @@ use tokio::runtime::Handle;
 use tokio_util::task::TaskTracker;
 
 use super::backlog::Backlog;
+use crate::refusals::{self, Cause, service_of};
 use crate::{Distributor, content_id};
 
 /// The waiting profiles of all scrapes get the memory of the process divided by this number.
@@ -20,7 +21,7 @@ const BACKLOG_SHARE: usize = 16;
 #[derive(Clone)]
 pub(super) struct Pusher {
     context: Arc<Context>,
-    distributor: Arc<Distributor>,
+    pub(super) distributor: Arc<Distributor>,
     backlog: Arc<Backlog>,
     /// The pushes of scraped profiles.
     pub(super) tasks: TaskTracker,
@@ -37,8 +38,9 @@ impl Pusher {
     /// Pushes in the background, until the profile is stored or refused for good.
     pub(super) fn submit(&self, tenant: TenantId, board: Arc<Board>, profile: Recorded) {
         let Some(held) = self.backlog.reserve(&tenant, profile.bytes()) else {
-            let message = "too many profiles wait for the ingesters or for the rate limit".into();
-            board.report_push(Some(&Refusal { message, is_temporary: false }));
+            let message = "too many profiles wait for the ingesters or for the rate limit";
+            self.report_lost(&tenant, service_of(&profile.labels), &Fault::of(FaultId::Overloaded, message));
+            board.report_push(Some(&Refusal { message: message.into(), is_temporary: false }));
             return board.count(0, 1);
         };
         let profile = raw(&profile);
@@ -47,7 +49,7 @@ impl Pusher {
             let _held = held;
             let mut pauses = PushPauses::default();
             loop {
-                let pushed = Box::pin(pusher.clone().push(tenant.clone(), profile.clone())).await;
+                let pushed = Box::pin(pusher.clone().push(tenant.clone(), profile.clone(), is_temporary)).await;
                 board.report_push(pushed.as_ref().err());
                 match pushed {
                     Ok(()) => return board.count(1, 0),
@@ -63,22 +65,28 @@ impl Pusher {
         let runtime = Handle::current();
         let pusher = self.clone();
         Box::new(move |profile| {
-            let pushing = runtime.spawn(pusher.clone().push(tenant.clone(), raw(profile)));
+            // The recorder repeats too, but gives up the oldest profiles of a full backlog.
+            let pushing = runtime.spawn(pusher.clone().push(tenant.clone(), raw(profile), |_| false));
             // Unlike `Handle::block_on`, this does not panic if the process stops meanwhile.
             let pushed = futures::executor::block_on(pushing);
             pushed.unwrap_or_else(|error| Err(Refusal { message: error.to_string(), is_temporary: false }))
         })
     }
 
-    async fn push(self, tenant: TenantId, profile: RawProfile) -> Result<(), Refusal> {
-        let pushed = self.distributor.push(&tenant, [profile], &self.context.request_budget()).await;
-        pushed.map(drop).map_err(|fault| Refusal {
-            // The limit of series concerns only this profile, which must not hold up the others.
-            is_temporary: (fault.kind.invites_retry() && fault.id != FaultId::TooManySeries)
-                || fault.kind == Kind::TimedOut,
-            message: fault.to_string(),
-        })
+    /// Reports a profile that does not get as far as its push.
+    pub(super) fn report_lost(&self, tenant: &TenantId, service: &str, fault: &Fault) {
+        self.distributor.refusals.add_undecoded(refusals::Refusal::new(tenant, service, Cause::Refused(fault)), 0);
     }
+
+    async fn push(self, tenant: TenantId, profile: RawProfile, repeats: fn(&Fault) -> bool) -> Result<(), Refusal> {
+        let pushed = self.distributor.push_own(&tenant, [profile], repeats, &self.context.request_budget()).await;
+        pushed.map(drop).map_err(|fault| Refusal { is_temporary: is_temporary(&fault), message: fault.to_string() })
+    }
+}
+
+/// The limit of series concerns only one profile, which must not hold up the others.
+fn is_temporary(fault: &Fault) -> bool {
+    (fault.kind.invites_retry() && fault.id != FaultId::TooManySeries) || fault.kind == Kind::TimedOut
 }
 
 fn raw(Recorded { id, labels, pprof }: &Recorded) -> RawProfile {

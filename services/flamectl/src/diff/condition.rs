@@ -22,6 +22,7 @@ Two runs can fit two readings, as with a benchmark of fixed time. If these disag
 For regression>N%, it is 9 too if other functions of a run save at least three times as much, or if the runs have a
 fixed time, no --requests, and the verdict does not rest on new or vanished code.
 It is also 9 if the verdict may come from a compiler in the runs, or rests only on Go's scheduler and the kernel.
+If the server has refused profiles of a side, every condition is undecided, and the exit code is 9.
 
 The other conditions compare plain sums, or the means of a gauge, including noise. If the sides were not profiled
 equally long, use only pp.

@@ -25,6 +25,7 @@ pub(crate) enum Doubt {
     OtherTraffic,
     Build,
     Scheduler,
+    RefusedProfiles,
 }
 
 impl Doubt {
@@ -40,6 +41,7 @@ impl Doubt {
             Doubt::OtherTraffic => "requests cost more, at another traffic",
             Doubt::Build => "the runs include the compiler",
             Doubt::Scheduler => "the scheduler and the kernel also need more on a busy machine",
+            Doubt::RefusedProfiles => "the server has refused profiles of this time",
         }
     }
 
@@ -57,6 +59,7 @@ impl Doubt {
             }
             Doubt::Build => "Build first, as with `go test -c`, and record only the benchmark",
             Doubt::Scheduler => "Record both runs again. To fail on that too, use 'slower>N%'",
+            Doubt::RefusedProfiles => "Remove the cause that `flamectl refusals` names, and compare a later time",
         }
     }
 }

@@ -2,6 +2,7 @@
 
 use std::io::{self, Write};
 
+use flamestore_model::marks::Mark;
 use flamestore_model::measure::{Measure, percent};
 use flamestore_report::traffic::{AllRequests, RequestVerdict};
 use flamestore_report::{OtherReading, Report, Row, RowKind, signed};
@@ -109,7 +110,17 @@ pub(crate) fn judge(
             judge_sums(condition, all.collect(), changes, measure)
         }
     };
-    conditions.iter().map(judge).collect()
+    let verdicts = conditions.iter().map(judge);
+    if report.is_ok_and(|report| (report.left.marks | report.right.marks).contains(Mark::REFUSED_PROFILES)) {
+        return verdicts.map(|verdict| verdict.map(with_refusals)).collect();
+    }
+    verdicts.collect()
+}
+
+/// Refused profiles can hide a regression on the right side, and feign one if they are of the left side.
+fn with_refusals(verdict: Verdict) -> Verdict {
+    let says = format!("{}, but {}", verdict.says, Doubt::RefusedProfiles.reason());
+    Verdict { outcome: Outcome::Undecided(Doubt::RefusedProfiles), found: Vec::new(), says, ..verdict }
 }
 
 fn pair_of(change: &Change, column: Column) -> Pair {

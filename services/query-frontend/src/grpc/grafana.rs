@@ -26,7 +26,7 @@ const DIVIDED: [&str; 10] = [
 ];
 
 /// These depend on the query. Those of a sender would stand in each of its graphs.
-const CAVEATS_OF_RATES: [Mark; 2] = [Mark::ROUGH_DIVISION, Mark::TWO_PROFILERS];
+const CAVEATS_OF_RATES: [Mark; 3] = [Mark::ROUGH_DIVISION, Mark::TWO_PROFILERS, Mark::REFUSED_PROFILES];
 
 fn capabilities(client: &http::Extensions) -> Capabilities {
     client.get().copied().unwrap_or_default()

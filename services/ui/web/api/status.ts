@@ -123,10 +123,26 @@ export interface RefusedPeer {
   last: number;
 }
 
+/** The profiles of one service that were refused, or have lost a part, for one reason. */
+export interface Refusal {
+  /** Empty if the request had no valid credential or tenant. */
+  tenant: string;
+  /** Empty if the request could not be read far enough. */
+  service: string;
+  reason: string;
+  message: string;
+  remedy: string;
+  profiles: number;
+  last: number;
+}
+
 /** The sources of profiles, as the distributors see them. */
 export interface Intake {
   targets: Target[];
   refused: RefusedPeer[];
+  refusals: Refusal[];
+  /** A distributor did not answer. */
+  isPartial: boolean;
   notes: string[];
 }
 
@@ -225,7 +241,17 @@ export class Status {
       requests: number(peer.requests),
       last: number(peer.lastMs),
     }));
-    return { targets, refused, notes: [...list(answer.problems, string), ...list(answer.ignored, string)] };
+    const refusals = list(answer.refusals, fields).map((row) => ({
+      tenant: string(row.tenant),
+      service: string(row.service),
+      reason: string(row.reason),
+      message: string(row.message),
+      remedy: string(row.remedy),
+      profiles: number(row.profiles),
+      last: number(row.lastMs),
+    }));
+    const notes = [...list(answer.problems, string), ...list(answer.ignored, string)];
+    return { targets, refused, refusals, isPartial: answer.partial === true, notes };
   }
 
   async members(signal?: AbortSignal): Promise<{ now: number; members: Member[] } | null> {

@@ -2,27 +2,28 @@ import { useEffect } from 'preact/hooks';
 import { Status } from '../api/status';
 import { useLoad } from '../state/load';
 import { client, may } from '../state/session';
-import { hasRefused, Refused } from './server-facts';
+import { RefusalTable } from './refusals';
 
 const LOOK_AGAIN_MS = 5000;
+/** The instructions below must stay in sight. Status has the others. */
+const MOST_ROWS = 5;
 
-/** Tells why profiles do not arrive, if the server has refused any and the user may read its metrics. */
+/** Tells why profiles do not arrive, if the server has refused any that the user may see. */
 export function RefusedPushes() {
-  const { data, retry } = useLoad(may('monitor') ? 'metrics' : undefined, (signal) =>
-    new Status(client).metrics(signal),
+  const { data, retry } = useLoad(may('reader') ? 'targets' : undefined, (signal) =>
+    new Status(client).targets(signal),
   );
-  // A port without metrics will not get any.
   const isLive = Boolean(data);
   useEffect(() => {
     if (!isLive) return undefined;
     const timer = setInterval(retry, LOOK_AGAIN_MS);
     return () => clearInterval(timer);
   }, [isLive]);
-  if (!data || !hasRefused(data.samples)) return null;
+  if (!data?.refusals.length) return null;
   return (
-    <section aria-label="Refused profiles">
-      <h3 class="warning">The server has refused or dropped data since its start</h3>
-      <Refused samples={data.samples} />
+    <section aria-label="Refused profiles" class="card-body">
+      <h3 class="warning">The server has refused or dropped data</h3>
+      <RefusalTable refusals={data.refusals.slice(0, MOST_ROWS)} />
     </section>
   );
 }

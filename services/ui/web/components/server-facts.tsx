@@ -9,31 +9,12 @@ import { utc } from '../state/session';
 import { Facts, Table } from './facts';
 
 const RECEIVED = 'pyroscope_distributor_profiles_received_total';
+const STORED = 'flamestore_distributor_stored_profiles_total';
+const REFUSED = 'flamestore_distributor_refused_profiles_total';
 const DURATION = 'pyroscope_query_frontend_duration_seconds';
 
 /** In a cluster, the process that serves the page may not be one that gets the pushes. */
 const isDistributor = (samples: readonly Sample[]) => has(samples, 'pyroscope_distributor_replication_factor');
-
-/** The reasons of the metrics, with the setting that decides. */
-const REASONS: Record<string, string> = {
-  not_in_ingestion_window: 'too old or too new: reject_older_than, reject_newer_than',
-  rate_limited: 'more than ingestion_rate_mb',
-  ingest_limit_reached: 'the quota of ingestion_limit is used up',
-  series_limit: 'more series than max_global_series_per_tenant',
-  profile_size_limit: 'larger than max_profile_size_bytes',
-  body_size_limit_exceeded: 'the request is larger than the server takes',
-  samples_limit: 'more samples than max_profile_stacktrace_samples',
-  sample_labels_limit: 'more labels on samples than max_profile_stacktrace_sample_labels',
-  malformed_profile: 'samples without a value or a stack, broken profiles',
-  missing_labels: 'no profile type or no labels',
-  invalid_labels: 'labels that are not allowed',
-  duplicate_label_names: 'a label twice',
-  max_label_names_per_series: 'more labels than max_label_names_per_series',
-  label_name_too_long: 'a name longer than max_label_name_length',
-  label_value_too_long: 'a value longer than max_label_value_length',
-  dropped_by_relabel_rules: 'ingestion_relabeling_rules',
-  dropped_by_sampling_rules: 'distributor_sampling',
-};
 
 const CREDENTIAL_REASONS: Record<string, string> = {
   missing: 'no credential',
@@ -80,7 +61,8 @@ export function ServerFacts({ build, reading }: { build: Build; reading: Reading
   const started = sum(samples, 'process_start_time_seconds') * 1000;
   const pushes = [
     ['Profiles coming in', rate],
-    ['Profiles since the start', formatCount(sum(samples, RECEIVED))],
+    ['Profiles stored since the start', formatCount(sum(samples, STORED))],
+    ['Profiles refused since the start', formatCount(sum(samples, REFUSED))],
   ] as const;
   return (
     <Facts
@@ -95,49 +77,27 @@ export function ServerFacts({ build, reading }: { build: Build; reading: Reading
   );
 }
 
-function Reasons({ of, texts, noun }: { of: [string, number][]; texts: Record<string, string>; noun: string }) {
-  if (of.length === 0) return null;
+export function RefusedCredentials({ samples }: { samples: readonly Sample[] }) {
+  const ofWriters = samples.filter(({ labels }) => labels.role === 'writer');
+  const pushes = sumBy(ofWriters, 'flamestore_auth_refused_total', 'reason');
+  if (pushes.length === 0) {
+    return (
+      <p class="quiet">
+        {isDistributor(samples) ? 'None.' : 'Only processes with the role distributor know this: see their metrics.'}
+      </p>
+    );
+  }
   return (
     <Table
-      caption={`${noun} that were refused or dropped, by reason`}
-      head={['Reason', noun]}
-      rows={of.map(([reason, count]) => [
+      caption="Pushes that were refused for their credentials, by reason"
+      head={['Reason', 'Pushes']}
+      rows={pushes.map(([reason, count]) => [
         <span key="reason" class="wrap">
-          {texts[reason]} <code class="quiet">{reason}</code>
+          {CREDENTIAL_REASONS[reason]} <code class="quiet">{reason}</code>
         </span>,
         formatCount(count),
       ])}
     />
-  );
-}
-
-function refusedIn(samples: readonly Sample[]) {
-  const ofWriters = samples.filter(({ labels }) => labels.role === 'writer');
-  return {
-    pushes: sumBy(ofWriters, 'flamestore_auth_refused_total', 'reason'),
-    dropped: sumBy(samples, 'pyroscope_discarded_samples_total', 'reason'),
-  };
-}
-
-export const hasRefused = (samples: readonly Sample[]) =>
-  Object.values(refusedIn(samples)).some(({ length }) => length > 0);
-
-export function Refused({ samples }: { samples: readonly Sample[] }) {
-  if (!hasRefused(samples)) {
-    return (
-      <p class="quiet">
-        {isDistributor(samples)
-          ? 'Nothing was refused for a credential or a limit.'
-          : 'Only processes with the role distributor know this: see their metrics.'}
-      </p>
-    );
-  }
-  const { pushes, dropped } = refusedIn(samples);
-  return (
-    <>
-      <Reasons of={pushes} texts={CREDENTIAL_REASONS} noun="Pushes" />
-      <Reasons of={dropped} texts={REASONS} noun="Samples" />
-    </>
   );
 }
 

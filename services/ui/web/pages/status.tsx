@@ -5,8 +5,9 @@ import { Card, Facts, Table } from '../components/facts';
 import { Losses } from '../components/losses';
 import { Members } from '../components/members';
 import { Answer } from '../components/notices';
+import { Refusals } from '../components/refusals';
 import { RefusedPeers } from '../components/refused-peers';
-import { buildFacts, Compaction, Queries, Refused, ServerFacts } from '../components/server-facts';
+import { buildFacts, Compaction, Queries, RefusedCredentials, ServerFacts } from '../components/server-facts';
 import { Targets } from '../components/targets';
 import { diskFacts } from '../query/disk';
 import { formatDuration, formatMoment, zoneName } from '../query/time';
@@ -176,12 +177,13 @@ export function StatusPage() {
           ))}
         </p>
       </Card>
+      {intake && <Refusals intake={intake} />}
       {intake && <RefusedPeers peers={intake.refused} />}
       {reader && <Losses status={status} />}
       {monitor && (
         <>
-          <Card title="Refused or dropped since the start">
-            <Answer of={reading}>{(data) => data && <Refused samples={data.samples} />}</Answer>
+          <Card title="Refused credentials since the start">
+            <Answer of={reading}>{(data) => data && <RefusedCredentials samples={data.samples} />}</Answer>
           </Card>
           <Card title="Queries since the start">
             <Answer of={reading}>{(data) => data && <Queries samples={data.samples} />}</Answer>

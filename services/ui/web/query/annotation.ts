@@ -31,6 +31,6 @@ export function describeAnnotation({ key, value }: Annotation): string {
     const kept = `${number(facts.samplingRequests)} pushes every ${number(facts.samplingPeriodSec)} s are kept`;
     return `Throttled: the quota of ${limit}${group && ` for ${group}`} is used up; ${kept}.`;
   }
-  if (key === 'flamestore.ingest.refused') return 'Refused: a limit or an overload has kept other profiles out.';
+  if (key === 'flamestore.ingest.refused') return 'Refused: the server has refused other profiles. Status says why.';
   return key;
 }
