@@ -26,10 +26,10 @@ use crate::deleted::DeletedObjects;
 pub use parts::PART_BYTES;
 
 use crate::observe::{BucketCall, BucketObserver, BucketOperation};
+use crate::refusal;
 use crate::remote::{self, Remote};
 use crate::request_slots::{RequestSlot, RequestSlots};
 use crate::s3::Checksums;
-use crate::{hedge, refusal};
 use local::Local;
 
 /// The pauses before a create-only put is repeated.
@@ -382,24 +382,25 @@ impl Bucket {
         }
     }
 
-    /// Sends a small request. For remote stores it is hedged: sent again if there is no response for a while.
+    /// Sends a request without a body. For remote stores it is hedged: sent again if there is no response for a while.
     async fn send<T, F>(&self, request: impl Fn() -> F) -> Result<T, Error>
     where
         F: Future<Output = Result<T, Error>>,
     {
         match &self.remote {
-            Some(remote) => remote.send(request).await,
+            Some(remote) => remote.send(0, request).await,
             None => request().await,
         }
     }
 
-    /// Sends a body. Large ones are not hedged.
+    /// Like [`Bucket::send`], with a body.
     async fn send_body(&self, path: &Path, content: Bytes, mode: PutMode) -> Result<(), Error> {
         let put = || async {
             let options = PutOptions::from(mode.clone());
             self.writer().put_opts(path, content.clone().into(), options).await.map(drop)
         };
-        let send = || async { if content.len() <= hedge::MAX_BODY_BYTES { self.send(put).await } else { put().await } };
+        let Some(remote) = &self.remote else { return put().await };
+        let send = || remote.send(content.len(), put);
         match send().await {
             Err(e) if self.checksums().is_some_and(|checksums| checksums.turn_on_after(&e)) => send().await,
             sent => sent,

@@ -11,30 +11,34 @@ use object_store::Error;
 
 use crate::outage::Outage;
 
-/// Delay before the second request. It doubles with each further one.
+/// Delay before the second request, beside the time for its body. It doubles with each further one.
 const FIRST_WAIT: Duration = Duration::from_secs(2);
 /// Maximum number of concurrent copies of a request.
 const MAX_REQUESTS: usize = 4;
-/// Timeout of a request without a response. It is longer than all connection attempts.
+/// Timeout of a request without a body or a response. It is longer than all connection attempts.
 const GIVE_UP_AFTER: Duration = Duration::from_secs(45);
-/// Maximum body size of hedged requests. Larger bodies need time to transfer, and a second copy would make that slower.
-pub(crate) const MAX_BODY_BYTES: usize = 64 << 10;
+/// A body gets the time that it needs at this rate, because a second copy would make its transfer slower.
+const BYTES_PER_SECOND: f64 = (1 << 20) as f64;
+/// The timeout allows for a transfer that is so many times slower.
+const SLOWEST_TRANSFER: u32 = 16;
 
 /// Returns the first response to `request`, which is sent again if there is none for a while.
-pub(crate) async fn first_answer<T, F>(outage: &Outage, request: impl Fn() -> F) -> Result<T, Error>
+pub(crate) async fn first_answer<T, F>(outage: &Outage, body_bytes: usize, request: impl Fn() -> F) -> Result<T, Error>
 where
     F: Future<Output = Result<T, Error>>,
 {
+    let transfer = Duration::from_secs_f64(body_bytes as f64 / BYTES_PER_SECOND);
+    let timeout = GIVE_UP_AFTER + transfer * SLOWEST_TRANSFER;
     let mut under_way = FuturesUnordered::from_iter([request()]);
     let mut waited = Duration::ZERO;
-    let mut wait = FIRST_WAIT;
+    let mut wait = FIRST_WAIT + transfer;
     loop {
         let answer = tokio::time::timeout(wait, under_way.next()).await;
         if let Ok(Some(answer)) = answer {
             return answer;
         }
         waited += wait;
-        if waited >= GIVE_UP_AFTER {
+        if waited >= timeout {
             let source = format!("no response within {} seconds", waited.as_secs()).into();
             return Err(Error::Generic { store: "remote", source });
         }
@@ -42,6 +46,37 @@ where
         if under_way.len() < MAX_REQUESTS && !outage.is_retrying() {
             under_way.push(request());
         }
-        wait = (wait * 2).min(GIVE_UP_AFTER - waited);
+        wait = (wait * 2).min(timeout - waited);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::Cell;
+
+    use tokio::time::{Instant, sleep};
+
+    use super::*;
+
+    /// The first request takes `first_seconds`, and later ones no time. Returns the seconds and the number of requests.
+    async fn send(body_bytes: usize, first_seconds: u64) -> (u64, u32) {
+        let requests = Cell::new(0);
+        let request = || async {
+            if requests.replace(requests.get() + 1) == 0 {
+                sleep(Duration::from_secs(first_seconds)).await;
+            }
+            Ok(())
+        };
+        let started = Instant::now();
+        first_answer(&Outage::default(), body_bytes, request).await.unwrap();
+        (started.elapsed().as_secs(), requests.get())
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_request_without_a_response_is_sent_again_after_a_delay_that_follows_its_size() {
+        assert_eq!(send(0, 1000).await, (2, 2));
+        assert_eq!(send(1 << 20, 1000).await, (3, 2));
+        assert_eq!(send(8 << 20, 1000).await, (10, 2));
+        assert_eq!(send(8 << 20, 9).await, (9, 1));
     }
 }

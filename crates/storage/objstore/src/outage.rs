@@ -149,7 +149,7 @@ mod tests {
             self.requests.store(0, Relaxed);
             let client = Retrying { inner: HttpClient::new(self.clone()), outage: self.outage.clone() };
             let get = || async { Ok(client.call(HttpRequest::new(HttpRequestBody::empty())).await.unwrap()) };
-            let response = hedge::first_answer(&self.outage, get).await.unwrap();
+            let response = hedge::first_answer(&self.outage, 0, get).await.unwrap();
             (response.status().as_u16(), started.elapsed().as_secs())
         }
     }

@@ -19,8 +19,8 @@ pub const MAX_IDLE_CONNECTIONS: usize = MAX_REQUESTS;
 pub const IDLE_CONNECTION: Duration = Duration::from_secs(4);
 /// Timeout for opening a connection.
 pub const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
-/// Timeout for one request including its content. It is long enough for a large file over a slow connection. Small
-/// requests without a response are sent again after a few seconds; see [`crate::hedge`].
+/// Timeout for one request including its content. It is long enough for a large file over a slow connection. A
+/// request without a response is sent again earlier; see [`crate::hedge`].
 pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(120);
 /// A request that failed in the store or was throttled is repeated for this long; see [`crate::outage`].
 pub const MAX_OUTAGE: Duration = Duration::from_secs(30);
@@ -50,12 +50,12 @@ impl Remote {
         Remote { outage, credentials, checksums: None, has_minimum_duration: false }
     }
 
-    /// Sends a small request, and sends it again if there is no response for a while.
-    pub(crate) async fn send<T, F>(&self, request: impl Fn() -> F) -> Result<T, Error>
+    /// Sends a request, and sends it again if there is no response for a while.
+    pub(crate) async fn send<T, F>(&self, body_bytes: usize, request: impl Fn() -> F) -> Result<T, Error>
     where
         F: Future<Output = Result<T, Error>>,
     {
-        hedge::first_answer(&self.outage, request).await
+        hedge::first_answer(&self.outage, body_bytes, request).await
     }
 }
 

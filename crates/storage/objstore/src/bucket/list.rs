@@ -79,7 +79,7 @@ impl Bucket {
         let start = (self.remote.clone()?, self.paginated.clone()?, prefix, Some(first));
         let pages = stream::try_unfold(start, |(remote, store, prefix, options)| async move {
             let Some(options) = options else { return Ok(None) };
-            let page = remote.send(|| store.list_paginated(prefix.as_deref(), options.clone())).await?;
+            let page = remote.send(0, || store.list_paginated(prefix.as_deref(), options.clone())).await?;
             let token = page.page_token.filter(|token| !token.is_empty());
             let next = token.map(|token| PaginatedListOptions { page_token: Some(token), ..options });
             Ok(Some((page.result, (remote, store, prefix, next))))
