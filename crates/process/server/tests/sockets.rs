@@ -372,6 +372,24 @@ async fn busy_connections_leave_room_for_probes_and_for_a_refusal() {
 }
 
 #[tokio::test]
+async fn slow_requests_beside_idle_senders_leave_room_for_probes() {
+    let mut server = start(|config| config.max_connections = 20).await;
+    let mut open = Vec::new();
+    for _ in 0..18 {
+        open.push(exchange(server.http, b"GET /ready HTTP/1.1\r\nHost: x\r\n\r\n").await.1);
+    }
+    for _ in 0..4 {
+        let mut stream = TcpStream::connect(server.http).await.unwrap();
+        stream.write_all(&post(&push(1).encode_to_vec())).await.unwrap();
+        server.received.recv().await.unwrap();
+        open.push(stream);
+    }
+    let (ready, _) = exchange(server.http, b"GET /ready HTTP/1.1\r\nHost: x\r\n\r\n").await;
+    assert!(ready.starts_with("HTTP/1.1 200"), "{ready}");
+    server.respond.cancel();
+}
+
+#[tokio::test]
 async fn old_http_1_connections_end_with_a_response() {
     let server = start(|config| config.max_age = Some(Duration::from_millis(1))).await;
     for (address, is_public) in [(server.http, true), (server.grpc, false)] {

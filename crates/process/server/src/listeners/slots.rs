@@ -2,20 +2,22 @@
 //!
 //! The last tenth of the slots is kept in motion: a connection there ends with its response, and gets no work if all others
 //! are busy. If even that tenth is taken, idle connections are closed, but not those of established senders: that would race
-//! with their next push.
+//! with their next push. They go only if slow requests hold that tenth.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
 use flamestore_trust::LogLimit;
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, watch};
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 /// A new connection has this long to send its request.
 const MIN_IDLE: Duration = Duration::from_secs(1);
 /// A connection that was asked to close may still have data to send. After this time, another one is asked.
 const CLOSE_WAIT: Duration = Duration::from_millis(10);
+/// If no slot has become free in this time, the spare ones have slow requests.
+const MAX_WAIT: Duration = Duration::from_secs(2);
 
 #[derive(Debug)]
 pub(crate) struct ConnectionSlots {
@@ -26,6 +28,10 @@ pub(crate) struct ConnectionSlots {
     busy: AtomicUsize,
     /// Idle connections wait for this, the oldest first.
     is_wanted: Notify,
+    /// The same for those of established senders.
+    is_needed: Notify,
+    /// A connection has waited for [`MAX_WAIT`], and none has found a free slot since.
+    is_stalled: AtomicBool,
     log_limit: LogLimit,
 }
 
@@ -39,6 +45,8 @@ impl ConnectionSlots {
             spare: max / 10,
             busy: 0.into(),
             is_wanted: Notify::new(),
+            is_needed: Notify::new(),
+            is_stalled: false.into(),
             log_limit: LogLimit::default(),
         })
     }
@@ -53,9 +61,18 @@ impl ConnectionSlots {
                  of open files and server.http_listen_conn_limit, or add distributors"
             );
         }
+        if let Ok(permit) = self.free.clone().try_acquire_owned() {
+            self.is_stalled.store(false, Ordering::Relaxed);
+            return permit;
+        }
+        let stalled_at = Instant::now() + MAX_WAIT;
         loop {
-            if self.free.available_permits() == 0 {
-                self.is_wanted.notify_one();
+            self.is_wanted.notify_one();
+            if Instant::now() >= stalled_at {
+                self.is_stalled.store(true, Ordering::Relaxed);
+            }
+            if self.is_stalled.load(Ordering::Relaxed) {
+                self.is_needed.notify_one();
             }
             if let Ok(Ok(permit)) = timeout(CLOSE_WAIT, self.free.clone().acquire_owned()).await {
                 return permit;
@@ -107,17 +124,14 @@ impl ActiveRequests {
 
     /// Returns when the connection is idle, and a new one needs its slot. Unless that is a spare one, its first request secures it.
     pub(crate) async fn until_displaced(&self, has_spare_slot: bool) {
-        let wanted = || async {
-            sleep(MIN_IDLE).await;
-            self.slots.is_wanted.notified().await;
-        };
+        let wanted = || notified_when_idle(&self.slots.is_wanted);
         if has_spare_slot {
             return self.idle_during(wanted).await;
         }
         let mut count = self.count.subscribe();
         tokio::select! {
             biased;
-            _ = count.changed() => std::future::pending().await,
+            _ = count.changed() => self.idle_during(|| notified_when_idle(&self.slots.is_needed)).await,
             () = wanted() => {}
         }
     }
@@ -134,6 +148,11 @@ impl ActiveRequests {
             }
         }
     }
+}
+
+async fn notified_when_idle(notify: &Notify) {
+    sleep(MIN_IDLE).await;
+    notify.notified().await;
 }
 
 /// A request in progress. Drop it after the response.
