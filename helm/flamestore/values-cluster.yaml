@@ -21,9 +21,9 @@ pyroscope:
       log_copy: sync
     limits:
       retention_period: 30d
-      # For each tenant. 100 services send about 2.8 MiB a second, or 42 MiB if all their pods push at the same moment.
-      ingestion_rate_mb: 10
-      ingestion_burst_size_mb: 100
+      # With multi-tenancy, set these for each tenant. 100 services send about 2.8 MiB a second, or 42 MiB if all their pods push at once.
+      # ingestion_rate_mb: 10
+      # ingestion_burst_size_mb: 100
 
   # For pods with all roles; separate roles have theirs below. Caches fill the memory limit, so the request equals it.
   resources:

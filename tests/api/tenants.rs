@@ -94,3 +94,42 @@ fn a_push_for_several_tenants_is_repeated_until_each_rate_limit_admits_its_part(
     assert_eq!([total("platform", "kube-system"), total("team-a", "shop"), total("platform", "shop")], [10, 10, 0]);
     assert_eq!([total("team-a", "own"), total("platform", "own")], [10_000_000, 0]);
 }
+
+#[test]
+fn only_with_multi_tenancy_is_there_a_rate_limit_by_default() {
+    for (flags, expected) in [
+        (&[][..], -1),
+        (&["-auth.multitenancy-enabled"], 4),
+        (&["-auth.multitenancy-enabled", "-distributor.ingestion-rate-limit-mb=-1"], -1),
+    ] {
+        let server = Server::start(flags);
+        let client = server.client().tenant("anonymous");
+        let limits: serde_json::Value = serde_json::from_str(&client.get("/api/v1/tenant_limits").unwrap()).unwrap();
+        assert_eq!(limits["ingestion_rate_mb"], expected, "{limits}");
+        assert!(client.get("/config").unwrap().contains(&format!("ingestion_rate_mb: {expected}\n")), "{flags:?}");
+    }
+}
+
+#[test]
+fn the_metrics_name_the_usage_group_of_each_service_and_the_senders_at_the_rate_limit() {
+    let dir = tempfile::tempdir().unwrap();
+    let file = dir.path().join("config.yaml");
+    let groups = json!({"service/${labels.service_name}": "{}"});
+    let limits = json!({"distributor_usage_groups": groups, "ingestion_rate_mb": 0, "ingestion_burst_size_mb": 0, "max_profile_size_bytes": 4000});
+    std::fs::write(&file, json!({"limits": limits, "server": {"max_service_labels": 1}}).to_string()).unwrap();
+    let server = Server::start(&[&format!("-config.file={}", file.display())]);
+    let now = SystemClock::default().now_nanos() / 1_000_000_000;
+    let push = |service: &str, bytes: usize| {
+        server.client().push_folded(service, now, &format!("{:0bytes$} 1\n", 0)).unwrap().0
+    };
+    assert_eq!([push("cart", 800), push("shop", 800), push("batch", 3000)], [200, 200, 429]);
+
+    let metrics = server.client().get("/metrics").unwrap();
+    let groups = ["service/cart", "service/shop", "other"].map(|group| format!("usage_group=\"{group}\""));
+    assert_eq!(groups.map(|label| metrics.contains(&label)), [true, false, true], "{metrics}");
+    until("the refused service among the senders", || {
+        let metrics = server.client().get("/metrics")?;
+        let is_shown = metrics.contains(r#"offered_bytes_per_second{tenant="anonymous",service_name="batch"}"#);
+        is_shown.then_some(()).ok_or(metrics)
+    });
+}

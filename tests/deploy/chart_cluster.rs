@@ -10,9 +10,8 @@ use super::{checkout, has, read};
 const CHART: &str = "helm/flamestore";
 const VALUES: &str = "helm/flamestore/values-cluster.yaml";
 const ROLES: [&str; 6] = ["compactor", "distributor", "ingester", "querier", "query-frontend", "store-gateway"];
-/// The fleet of the README, and what it sends.
+/// The fleet of the README.
 const SERVICES: u64 = 100;
-const PUSHED_MIB_PER_SECOND: f64 = 2.8;
 
 fn guide() -> String {
     let page = read("docs/operations/cluster.md");
@@ -67,9 +66,7 @@ fn check_cluster(rendered: &Rendered, ingester: &str) {
     assert_eq!(config["ingester"], json!({"log_copy": "sync"}));
     assert_eq!(config["storage"]["s3"]["bucket_name"], "profiles");
     assert_eq!(config["limits"]["retention_period"], "30d");
-    assert!(config["limits"]["ingestion_rate_mb"].as_f64().unwrap() > 1.5 * PUSHED_MIB_PER_SECOND);
-    // All pods may push their 15 seconds at once.
-    assert!(config["limits"]["ingestion_burst_size_mb"].as_f64().unwrap() > 15.0 * PUSHED_MIB_PER_SECOND);
+    assert_eq!(config["limits"].get("ingestion_rate_mb"), None, "one tenant needs no rate limit");
     // The rule of cluster.md, while one of three is down.
     assert!(2 * memory_mib(rendered, ingester) > 2 * 1024 + 12 * SERVICES);
 

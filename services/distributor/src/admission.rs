@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use flamestore_ingest::{annotations, check_total};
 use flamestore_limits::quota::{reached, refusal};
-use flamestore_limits::{Limits, QuotaGate};
+use flamestore_limits::{Limits, QuotaGate, UsageGroup};
 use flamestore_model::{Annotation, Fault, TenantId};
 
 use crate::DistributorParts;
@@ -42,49 +42,50 @@ impl<'a> Admission<'a> {
         Admission { gates, tenant, limits, passes_quota: None, admitted: false, bytes: 0, refused: None }
     }
 
-    /// Returns the fault if a limit has refused an earlier profile of the push.
-    pub(crate) fn check(&self) -> Result<(), Fault> {
-        self.refused.as_ref().map_or(Ok(()), |fault| Err(fault.again()))
-    }
-
     /// Admits or refuses one profile. If it is accepted only as a sample, returns the annotation that says so.
     pub(crate) fn admit(
         &mut self,
-        groups: &[&str],
+        service: &str,
+        groups: &[UsageGroup<'_>],
         now_nanos: i64,
         profile_bytes: usize,
         label_bytes: usize,
     ) -> Result<Vec<Annotation>, Fault> {
+        let charge = profile_bytes.saturating_add(label_bytes);
+        if let Some(fault) = &self.refused {
+            self.gates.rate.limiter.count_refused(self.tenant, service, charge, self.limits);
+            return Err(fault.again());
+        }
         let throttled = self.check_quota(groups, now_nanos)?;
-        self.charge(profile_bytes, label_bytes).inspect_err(|fault| self.refused = Some(fault.again()))?;
+        self.bytes = self.bytes.saturating_add(profile_bytes);
+        self.charge(service, charge).inspect_err(|fault| self.refused = Some(fault.again()))?;
         Ok(throttled.into_iter().collect())
     }
 
     /// Charges the size by which a profile was larger than declared.
-    pub(crate) fn charge_undeclared(&self, bytes: usize) {
+    pub(crate) fn charge_undeclared(&self, service: &str, bytes: usize) {
         if bytes > 0 {
-            self.gates.rate.owe(self.tenant, bytes, self.limits);
+            self.gates.rate.limiter.owe(self.tenant, service, bytes, self.limits);
         }
     }
 
     /// Charges the tenant's rate limit for one profile. The rate limit can only refuse the first profile, and with it
     /// the whole push, so that a retry stores no profile twice. Later profiles are limited by their total size.
-    fn charge(&mut self, profile_bytes: usize, label_bytes: usize) -> Result<(), Fault> {
-        let (rate, charge) = (&self.gates.rate, profile_bytes.saturating_add(label_bytes));
-        self.bytes = self.bytes.saturating_add(profile_bytes);
+    fn charge(&mut self, service: &str, bytes: usize) -> Result<(), Fault> {
+        let limiter = &self.gates.rate.limiter;
         if !self.admitted {
-            rate.admit(self.tenant, charge, self.limits)?;
+            limiter.admit(self.tenant, service, bytes, self.limits)?;
             self.admitted = true;
             return Ok(());
         }
         check_total(self.bytes, self.limits)?;
-        rate.owe(self.tenant, charge, self.limits);
+        limiter.owe(self.tenant, service, bytes, self.limits);
         Ok(())
     }
 
     /// Refuses the push if a quota is used up. Some pushes are accepted as samples, and their profiles get an
     /// annotation.
-    fn check_quota(&mut self, groups: &[&str], now_nanos: i64) -> Result<Option<Annotation>, Fault> {
+    fn check_quota(&mut self, groups: &[UsageGroup<'_>], now_nanos: i64) -> Result<Option<Annotation>, Fault> {
         let Some(quota) = &self.limits.ingestion_limit else { return Ok(None) };
         let Some(reached) = reached(quota, groups) else { return Ok(None) };
         let passes = || self.gates.quota.lets_pass(self.tenant, &quota.sampling);

@@ -5,11 +5,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use flamestore_limits::{Limits, Overrides, RateLimiter};
-use flamestore_model::{Fault, TenantId};
+use flamestore_limits::{Overrides, RateLimiter};
+use flamestore_model::TenantId;
 use flamestore_remote::{Peers, RateHandler};
 use flamestore_ring::{Cluster, Member, Role};
 use flamestore_tasks::Periodic;
+use flamestore_telemetry::metrics::{MAX_SERIES, metrics};
 use futures::future::join_all;
 use tokio::time::timeout;
 
@@ -18,9 +19,18 @@ use crate::DistributorParts;
 const REPORT_INTERVAL: Duration = Duration::from_millis(500);
 /// A distributor that hangs delays the next report to the others by at most this time.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(2);
+/// The number of services of a tenant in the metrics.
+const SHOWN_SENDERS: usize = 10;
+
+metrics! {
+    pub(crate) struct RateMetrics("distributor") {
+        /// Recent bytes a second, admitted or refused, of the ten largest services of each tenant that is near its rate limit.
+        offered_bytes_per_second: Gauge["tenant", "service_name"] = "flamestore_distributor_offered_bytes_per_second";
+    }
+}
 
 pub(crate) struct Rates {
-    limiter: RateLimiter,
+    pub(crate) limiter: RateLimiter,
     cluster: Arc<Cluster>,
     peers: Arc<Peers>,
     overrides: Arc<Overrides>,
@@ -36,14 +46,14 @@ impl Rates {
         }
     }
 
-    /// See [`RateLimiter::admit`].
-    pub(crate) fn admit(&self, tenant: &TenantId, bytes: usize, limits: &Limits) -> Result<(), Fault> {
-        self.limiter.admit(tenant, bytes, limits)
-    }
-
-    /// See [`RateLimiter::owe`].
-    pub(crate) fn owe(&self, tenant: &TenantId, bytes: usize, limits: &Limits) {
-        self.limiter.owe(tenant, bytes, limits);
+    /// Shows the largest senders of the tenants that are near their limits.
+    pub(crate) fn update_metrics(&self, metrics: &RateMetrics) {
+        let senders = self.limiter.largest_senders(SHOWN_SENDERS);
+        metrics.offered_bytes_per_second.clear();
+        for sender in senders.iter().take(MAX_SERIES) {
+            let gauge = metrics.offered_bytes_per_second.with([sender.tenant.as_str(), &sender.service]);
+            gauge.set(sender.bytes_per_second as i64);
+        }
     }
 
     /// See [`RateLimiter::refund`].
@@ -57,11 +67,13 @@ impl Rates {
     }
 
     async fn report(&self) {
+        let ring = self.cluster.ring(Role::Distributor);
+        self.limiter.set_distributors(ring.len());
+        self.limiter.forget_senders();
         let admitted = self.limiter.take_report();
         if admitted.is_empty() {
             return;
         }
-        let ring = self.cluster.ring(Role::Distributor);
         let others = ring.members().filter(|member| member.id != self.peers.local.id);
         join_all(others.map(|member| timeout(REPORT_TIMEOUT, self.report_to(member, &admitted)))).await;
     }

@@ -67,6 +67,9 @@ section! {
     }
 }
 
+/// The default of `limits.ingestion_rate_mb` with multi-tenancy.
+const TENANT_RATE_MB: f64 = 4.0;
+
 impl Config {
     /// Converts the values and checks constraints between keys. Returns all problems.
     pub(crate) fn from_values(values: &ConfigValues) -> Result<Self, Vec<String>> {
@@ -101,6 +104,11 @@ impl Config {
         }
         if self.server.grpc_listen_address.is_empty() && self.is_standalone() {
             self.server.grpc_listen_address = self.server.http_listen_address.clone();
+        }
+        // The limit protects tenants from each other. A process protects itself by its handling of overload.
+        if self.multitenancy_enabled && !self.values.is_given("limits.ingestion_rate_mb") {
+            self.limits.ingestion_rate_mb = TENANT_RATE_MB;
+            self.values.limits.ingestion_rate_mb = TENANT_RATE_MB;
         }
         if !self.values.is_given("memberlist.advertise_port") {
             self.memberlist.advertise_port = self.memberlist.bind_port;

@@ -31,8 +31,8 @@ pub(crate) fn with_placeholders(
     let mut out = String::with_capacity(text.len());
     let mut rest = text;
     while let Some((before, inside)) = rest.split_once("${") {
-        // `$${` is an escape, and `${1}` is a group of a regular expression.
-        if before.ends_with('$') || inside.starts_with(|c: char| c.is_ascii_digit()) {
+        // `$${` is an escape, `${1}` is a group of a regular expression, and `${labels.` belongs to a usage group.
+        if before.ends_with('$') || inside.starts_with(|c: char| c.is_ascii_digit()) || inside.starts_with("labels.") {
             out.push_str(before.strip_suffix('$').unwrap_or(before));
             out.push_str("${");
             rest = inside;
@@ -111,6 +111,7 @@ mod tests {
             ("${EMPTY:-d}${PORT:-d}", "d4041"),
             ("$PORT $1 {x}", "$PORT $1 {x}"),
             ("${1}-${12}x $${PORT} $${1}", "${1}-${12}x ${PORT} ${1}"),
+            ("a/${labels.pod}", "a/${labels.pod}"),
             ("${NESTED}${PORT}", "${PORT}\u{f0001}4041"),
             ("\u{f0000}${PORT}", "\u{f0000}4041"),
         ] {

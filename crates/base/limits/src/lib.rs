@@ -22,3 +22,4 @@ pub use overrides::Overrides;
 pub use quota::QuotaGate;
 pub use rate::RateLimiter;
 pub use table::{Effect, LimitSpec, Limits, SPECS, SetError};
+pub use usage_groups::UsageGroup;

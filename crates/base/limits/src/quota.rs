@@ -11,6 +11,7 @@ use parking_lot::Mutex;
 use crate::human_duration::HumanDuration;
 use crate::rate::MAX_TENANTS;
 use crate::structured::{IngestLimit, IngestSampling};
+use crate::usage_groups::UsageGroup;
 
 /// Admits a sampled few pushes of tenants over their quota and refuses the others.
 ///
@@ -61,13 +62,13 @@ pub struct Reached<'a> {
 }
 
 /// The used-up quota that applies to a push of these groups: that of the tenant, or of the first such group.
-pub fn reached<'a>(quota: &IngestLimit, groups: &[&'a str]) -> Option<Reached<'a>> {
+pub fn reached<'a>(quota: &IngestLimit, groups: &'a [UsageGroup<'_>]) -> Option<Reached<'a>> {
     if quota.limit_reached {
         return Some(Reached { limit_mb: quota.period_limit_mb, usage_group: "" });
     }
-    groups.iter().find_map(|usage_group| {
-        let group = quota.usage_groups.get(*usage_group).filter(|group| group.limit_reached)?;
-        Some(Reached { limit_mb: group.period_limit_mb, usage_group })
+    groups.iter().find_map(|group| {
+        let limit = group.setting_in(&quota.usage_groups).filter(|limit| limit.limit_reached)?;
+        Some(Reached { limit_mb: limit.period_limit_mb, usage_group: &group.name })
     })
 }
 
@@ -115,16 +116,16 @@ mod tests {
     #[test]
     fn a_quota_refuses_by_tenant_and_by_group_and_says_when_it_begins_anew() {
         let mut quota = IngestLimit { period_type: "hour".into(), period_limit_mb: 128, ..IngestLimit::default() };
-        assert!(reached(&quota, &["dev"]).is_none());
+        assert!(reached(&quota, &["dev".into()]).is_none());
         let over = IngestGroupLimit { period_limit_mb: 7, limit_reached: true };
         quota.usage_groups.insert("dev".into(), over);
-        assert!(reached(&quota, &["prod"]).is_none());
-        let fault = refusal(&quota, &reached(&quota, &["prod", "dev"]).unwrap(), NOW);
+        assert!(reached(&quota, &["prod".into()]).is_none());
+        let fault = refusal(&quota, &reached(&quota, &["prod".into(), "dev".into()]).unwrap(), NOW);
         assert!(fault.message.starts_with("limit of 7 MiB/hour reached for usage group dev: "), "{fault}");
         assert_eq!(fault.again_after_secs, None);
         quota.limit_reached = true;
         quota.limit_reset_time = 1090;
-        let fault = refusal(&quota, &reached(&quota, &["dev"]).unwrap(), NOW);
+        let fault = refusal(&quota, &reached(&quota, &["dev".into()]).unwrap(), NOW);
         assert!(fault.message.starts_with("limit of 128 MiB/hour reached, next reset in 1m30s: "), "{fault}");
         assert_eq!((fault.id, fault.again_after_secs), (FaultId::QuotaReached, Some(90)));
     }

@@ -13,7 +13,7 @@ use crate::recording_rule::ProvisionedRules;
 use crate::relabel::{DefaultRules, RelabelRule};
 use crate::source_hosts::SourceHosts;
 use crate::source_repositories::SourceRepositories;
-use crate::usage_groups::UsageGroups;
+use crate::usage_groups::{UsageGroup, UsageGroups};
 
 /// A quota by hour, day or month, usually set by an external billing system.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize)]
@@ -72,8 +72,9 @@ fn share<'de, D: Deserializer<'de>>(d: D) -> Result<f64, D::Error> {
 
 impl DistributorSampling {
     /// The usage group with the smallest share among `groups`, and that share. `None`: the profile is not sampled.
-    pub fn share_of<'a>(&self, groups: &[&'a str]) -> Option<(&'a str, f64)> {
-        let shares = groups.iter().filter_map(|name| Some((*name, self.usage_groups.get(*name)?.probability)));
+    pub fn share_of<'a>(&self, groups: &'a [UsageGroup<'_>]) -> Option<(&'a str, f64)> {
+        let shares =
+            groups.iter().filter_map(|group| Some((&*group.name, group.setting_in(&self.usage_groups)?.probability)));
         shares.min_by(|a, b| a.1.total_cmp(&b.1))
     }
 }
@@ -174,8 +175,8 @@ mod tests {
     fn the_smallest_share_of_several_groups_holds() {
         let text = json!({"usage_groups": {"a": {"probability": 0.5}, "b": {"probability": 0.1}}});
         let sampling: DistributorSampling = serde_json::from_value(text).unwrap();
-        assert_eq!(sampling.share_of(&["a", "b", "c"]), Some(("b", 0.1)));
-        assert_eq!(sampling.share_of(&["c"]), None);
+        assert_eq!(sampling.share_of(&["a", "b", "c"].map(UsageGroup::from)), Some(("b", 0.1)));
+        assert_eq!(sampling.share_of(&["c".into()]), None);
         let bad = json!({"usage_groups": {"a": {"probability": 1.5}}});
         assert!(serde_json::from_value::<DistributorSampling>(bad).unwrap_err().to_string().contains("1.5"));
     }

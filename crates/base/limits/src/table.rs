@@ -145,8 +145,9 @@ const VERSION_LABELS: [&str; 16] = [
 ];
 
 limits! {
-    /// Ingestion rate limit of a tenant, in MiB of uncompressed pprof and label text per second.
-    ingestion_rate_mb: f64 = 4.0, Some("distributor.ingestion-rate-limit-mb"), ENFORCED;
+    /// Ingestion rate limit of a tenant, in MiB of uncompressed pprof and label text per second; -1 = unlimited. With
+    /// `multitenancy_enabled`, the default is 4.
+    ingestion_rate_mb: f64 = -1.0, Some("distributor.ingestion-rate-limit-mb"), ENFORCED;
     /// Burst size of the ingestion rate limit, in MiB; raised to `max_profile_size_bytes` if that is larger.
     ingestion_burst_size_mb: f64 = 2.0, Some("distributor.ingestion-burst-size-mb"), ENFORCED;
     /// Maximum size of a request body, in MiB.
@@ -211,9 +212,9 @@ limits! {
         Effect::None("labels are always sorted by name");
     /// Accepts any UTF-8 label name. If false, dots become underscores and other names outside `[a-zA-Z0-9_]` are rejected.
     disable_label_sanitization: bool = true, Some("validation.disable-label-sanitization"), ENFORCED;
-    /// Maximum uncompressed size of a profile, in bytes; 0 = only the body limit applies.
+    /// Maximum uncompressed size of a stored profile, in bytes. A larger one is made to fit. 0 = only the body limit applies.
     max_profile_size_bytes: u64 = 4_194_304, Some("validation.max-profile-size-bytes"), ENFORCED;
-    /// Maximum samples per profile.
+    /// Maximum samples of a stored profile. One with more is made to fit.
     max_profile_stacktrace_samples: u64 = 16_000, Some("validation.max-profile-stacktrace-samples"), ENFORCED;
     /// Maximum labels per sample.
     max_profile_stacktrace_sample_labels: u64 = 100, Some("validation.max-profile-stacktrace-sample-labels"), ENFORCED;
@@ -221,7 +222,7 @@ limits! {
     max_profile_stacktrace_depth: u64 = 1000, Some("validation.max-profile-stacktrace-depth"), ENFORCED;
     /// Maximum length of a symbol, in bytes. Longer symbols are truncated at the start.
     max_profile_symbol_value_length: u64 = 65_535, Some("validation.max-profile-symbol-value-length"), ENFORCED;
-    /// Usage groups: named label selectors for metrics, sampling and quotas.
+    /// Usage groups: named label selectors for metrics, sampling and quotas. A name may contain `${labels.NAME}`.
     distributor_usage_groups: UsageGroups = UsageGroups::none(), None, ENFORCED;
     /// Window in which profiles of a series are summed before they are stored.
     distributor_aggregation_window: HumanDuration = HumanDuration::ZERO, Some("distributor.aggregation-window"),
@@ -323,6 +324,12 @@ limits! {
     enable_query_backend_from: String = "auto".to_owned(), Some("enable-query-backend-from"), V2;
     /// Encoding of trees between processes.
     query_tree_enabled: bool = false, Some("querier.query-tree-enabled"), V2;
+    /// Finds datasets by the index in each block.
+    force_dataset_index_lookup: bool = true, Some("querier.force-dataset-index-lookup"), V2;
+    /// Skips the shards without a service in that search.
+    dataset_index_shard_pruning: bool = true, Some("querier.dataset-index-shard-pruning"), V2;
+    /// Finds the datasets of a service by the metadata of blocks.
+    dataset_lookup_from_metadata: bool = true, Some("query-backend.dataset-lookup-from-metadata"), V2;
     /// Retention period if `compactor_blocks_retention_period` is 0. If both are 0, blocks do not expire.
     retention_period: HumanDuration = HumanDuration::from_secs(31 * 86_400), Some("retention-period"), ENFORCED;
     /// Shards of a tenant.
@@ -380,9 +387,9 @@ limits! {
 const MIB: f64 = 1_048_576.0;
 
 impl Limits {
-    /// Bytes a second a tenant may push.
-    pub fn ingestion_rate_bytes(&self) -> f64 {
-        self.ingestion_rate_mb * MIB
+    /// Bytes a second a tenant may push; `None` = no bound. The limit 0 stops a tenant, as in Pyroscope.
+    pub fn ingestion_rate_bytes(&self) -> Option<f64> {
+        (self.ingestion_rate_mb >= 0.0).then_some(self.ingestion_rate_mb * MIB)
     }
 
     /// Size of the bucket in bytes: at least one profile of the largest allowed size, so that every valid profile can pass.
@@ -549,7 +556,7 @@ mod tests {
     fn every_valid_profile_fits_the_burst() {
         let l = Limits::default();
         assert!(l.ingestion_burst_bytes() >= l.max_profile_size_bytes as f64);
-        assert_eq!(l.ingestion_rate_bytes(), 4_194_304.0);
+        assert_eq!(l.ingestion_rate_bytes(), None);
     }
 
     #[test]
@@ -571,7 +578,7 @@ mod tests {
     #[test]
     fn limits_that_are_numbers_show_as_such() {
         let numbers: std::collections::HashMap<_, _> = Limits::default().numbers().into_iter().collect();
-        assert_eq!(numbers["ingestion_rate_mb"], 4.0);
+        assert_eq!(numbers["ingestion_rate_mb"], -1.0);
         assert_eq!(numbers["reject_older_than"], 3600.0);
         assert_eq!(numbers["disable_label_sanitization"], 1.0);
         assert!(!numbers.contains_key("ingestion_limit"));

@@ -20,7 +20,8 @@ pub use bounded::OTHER;
 pub use declare::{MetricRow, MetricSet, Registrar};
 pub use family::{By, MAX_SERIES};
 pub use labels::{
-    MAX_SERVICE_LABELS, MAX_TENANT_LABELS, MetricLabel, PROFILE_TYPE, SERVICE, TENANT, profile_name, route,
+    MAX_SERVICE_LABELS, MAX_TENANT_LABELS, MetricLabel, PROFILE_TYPE, SERIES_FOR_EACH_SERVICE, SERVICE, TENANT,
+    USAGE_GROUP, profile_name, route,
 };
 pub use prometheus_client::metrics::counter::Counter;
 pub use prometheus_client::metrics::gauge::Gauge;
@@ -56,6 +57,13 @@ impl Metrics {
     #[must_use]
     pub fn with_max_tenant_histograms(self, max: usize) -> Self {
         self.registrar.read().values.tenants_with_histograms.set_max(max);
+        self
+    }
+
+    /// Sets the maximum number of services, and of usage groups, that have a label value of their own.
+    #[must_use]
+    pub fn with_max_service_labels(self, max: usize) -> Self {
+        self.registrar.read().values.set_max_services(max);
         self
     }
 

@@ -4,7 +4,8 @@ use flamestore_clock::ManualClock;
 use flamestore_telemetry::Metrics;
 use flamestore_telemetry::logging::{self, LogFormat};
 use flamestore_telemetry::metrics::{
-    MAX_SERIES, MAX_SERVICE_LABELS, MAX_TENANT_LABELS, SERVICE, TENANT, metrics, profile_name, route,
+    MAX_SERIES, MAX_SERVICE_LABELS, MAX_TENANT_LABELS, SERIES_FOR_EACH_SERVICE, SERVICE, TENANT, metrics, profile_name,
+    route,
 };
 use prometheus_client::encoding::prometheus_protobuf::prometheus_data_model::MetricFamily;
 use prost::Message;
@@ -142,14 +143,23 @@ fn services_beyond_the_limit_are_summed_as_other() {
 }
 
 #[test]
+fn a_higher_limit_gives_each_service_its_series() {
+    let m = Metrics::default().with_max_service_labels(2000);
+    for i in 0..4000 {
+        m.get::<Pushes>().value.with([["team-a", "team-b"][i % 2], &format!("service-{}", i / 2)]).inc();
+    }
+    assert_eq!(values(&m, "flamestore_profile_value_total{"), [1.0; 4000]);
+}
+
+#[test]
 fn a_flood_of_tenants_and_names_is_counted_in_a_bounded_number_of_series() {
-    let m = Metrics::default();
+    let m = Metrics::default().with_max_service_labels(MAX_SERIES / SERIES_FOR_EACH_SERVICE);
     let pushes = m.get::<Pushes>();
     for i in 0..1500 {
         let (tenant, name) = (format!("t{i}"), format!("n{}", i % 499));
         pushes.discarded.with(["rate_limited", &tenant]).inc();
         pushes.bytes.with(["process_cpu", &tenant]).observe(1.0);
-        pushes.value.with([&format!("t{}", i % 7), &name]).inc();
+        pushes.value.with([&format!("t{}", i % 17), &format!("s{}", i % 97)]).inc();
         pushes.profiles.with([&name]).inc();
     }
     for (name, series) in [

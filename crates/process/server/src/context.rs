@@ -93,7 +93,8 @@ impl Context {
         let membership = Membership::new(&config, roles, &host)?;
         let Host { clock, rng, open_bucket, network, shared, gossip, traces, .. } = host;
         let Config { distributor, querier, server, .. } = &config;
-        let metrics = Arc::new(metrics::of_roles(roles).with_max_tenant_histograms(server.max_tenant_histograms));
+        let metrics = metrics::of_roles(roles).with_max_tenant_histograms(server.max_tenant_histograms);
+        let metrics = Arc::new(metrics.with_max_service_labels(server.max_service_labels));
         let answers = memory.budget.part("answers", querier.max_query_bytes.saturating_mul(querier.max_concurrent));
         let timeouts = Timeouts { push: distributor.push_timeout, read: querier.timeout };
         let decodes = match distributor.max_concurrent_decodes {

@@ -1,7 +1,7 @@
 //! Decides which profiles of sampled usage groups are stored.
 
 use flamestore_clock::Rng;
-use flamestore_limits::Limits;
+use flamestore_limits::{Limits, UsageGroup};
 
 /// The sampling decision for a profile.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -19,7 +19,7 @@ pub(crate) enum Verdict<'a> {
 }
 
 /// Decides randomly for one profile with these usage groups.
-pub(crate) fn verdict<'a>(limits: &Limits, groups: &[&'a str], rng: &dyn Rng) -> Verdict<'a> {
+pub(crate) fn verdict<'a>(limits: &Limits, groups: &'a [UsageGroup<'_>], rng: &dyn Rng) -> Verdict<'a> {
     match limits.distributor_sampling.as_ref().and_then(|sampling| sampling.share_of(groups)) {
         Some((_, share)) if fraction(rng.next_u64()) >= share => Verdict::Dropped,
         Some((usage_group, probability)) if probability < 1.0 => Verdict::Sampled { usage_group, probability },
@@ -46,7 +46,7 @@ mod tests {
             let shares = json!({"usage_groups": {"none": {"probability": 0}, "third": {"probability": 0.3},
                 "all": {"probability": 1}}});
             limits.set("distributor_sampling", &shares).unwrap();
-            (0..10_000).filter(|_| verdict(&limits, &[group], &rng) == expected).count()
+            (0..10_000).filter(|_| verdict(&limits, &[group.into()], &rng) == expected).count()
         };
         assert_eq!(count("none", Verdict::Dropped), 10_000);
         assert_eq!((count("all", Verdict::Kept), count("unnamed", Verdict::Kept)), (10_000, 10_000));

@@ -2,7 +2,7 @@
 
 use flamestore_clock::{Clock, Rng};
 use flamestore_formats::RawProfile;
-use flamestore_limits::Limits;
+use flamestore_limits::{Limits, UsageGroup};
 use flamestore_model::{Annotation, Fault, ProfileId};
 
 use crate::labels::{self, SeriesLabels};
@@ -65,7 +65,7 @@ impl UploadResult {
 /// The labels of an upload, and the usage groups that it belongs to.
 pub struct UploadLabels<'a> {
     pub labels: SeriesLabels,
-    pub groups: Vec<&'a str>,
+    pub groups: Vec<UsageGroup<'a>>,
 }
 
 impl<'a> UploadLabels<'a> {

@@ -34,7 +34,7 @@ const MAX_READY_POLLS: u32 = 12_000;
 const TIMEOUT: Duration = Duration::from_secs(600);
 
 /// The limits that protect a shared server are off. Paths are relative to the folder.
-const FLAGS: [&str; 23] = [
+const FLAGS: [&str; 21] = [
     "-server.attached=true",
     "-server.http-listen-address=127.0.0.1",
     "-server.http-listen-port=0",
@@ -54,8 +54,6 @@ const FLAGS: [&str; 23] = [
     "-validation.reject-newer-than=0",
     "-validation.max-profile-size-bytes=67108864",
     "-validation.max-profile-stacktrace-samples=1000000",
-    "-distributor.ingestion-rate-limit-mb=100000",
-    "-distributor.ingestion-burst-size-mb=100000",
     "-distributor.push.timeout=10m",
     "-querier.timeout=10m",
 ];

@@ -50,6 +50,9 @@ section! {
         /// Maximum tenants with their own histograms in /metrics, about 250 series each. Further tenants are counted as
         /// `other`.
         max_tenant_histograms: usize = "20", ours("server.max_tenant_histograms", "server.max-tenant-histograms");
+        /// Maximum services with their own series in /metrics, about 10 each. The same applies to usage groups. Further ones
+        /// are counted as `other`.
+        max_service_labels: usize = "500", ours("server.max_service_labels", "server.max-service-labels");
     }
 }
 

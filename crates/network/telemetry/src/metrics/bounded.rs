@@ -1,8 +1,8 @@
 //! A set of label values that stops growing, and forgets those that are not used.
 
 use std::collections::{HashMap, HashSet};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
+use std::sync::{Arc, Once};
 use std::time::Duration;
 
 use foldhash::fast::RandomState;
@@ -19,11 +19,21 @@ pub(super) struct BoundedNames {
     seen: RwLock<HashMap<Arc<str>, AtomicU64, RandomState>>,
     other: Arc<str>,
     now: AtomicU64,
+    /// Logged when the first value becomes [`OTHER`].
+    warning: Option<(Once, &'static str)>,
 }
 
 impl BoundedNames {
     pub(super) fn new(max: usize) -> Self {
-        BoundedNames { max: max.into(), seen: RwLock::default(), other: OTHER.into(), now: 0.into() }
+        BoundedNames { max: max.into(), seen: RwLock::default(), other: OTHER.into(), now: 0.into(), warning: None }
+    }
+
+    pub(super) fn warning_once(self, text: &'static str) -> Self {
+        BoundedNames { warning: Some((Once::new(), text)), ..self }
+    }
+
+    pub(super) fn max(&self) -> usize {
+        self.max.load(Relaxed)
     }
 
     pub(super) fn set_max(&self, max: usize) {
@@ -39,12 +49,15 @@ impl BoundedNames {
             }
             return Arc::clone(known);
         }
-        if seen.len() >= self.max.load(Relaxed) {
+        if seen.len() >= self.max() {
+            if let Some((once, text)) = &self.warning {
+                once.call_once(|| tracing::warn!(limit = self.max(), "{text}"));
+            }
             return Arc::clone(&self.other);
         }
         drop(seen);
         let mut seen = self.seen.write();
-        if seen.len() >= self.max.load(Relaxed) && !seen.contains_key(name) {
+        if seen.len() >= self.max() && !seen.contains_key(name) {
             return Arc::clone(&self.other);
         }
         let name: Arc<str> = name.into();

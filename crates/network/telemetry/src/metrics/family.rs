@@ -8,8 +8,9 @@ use parking_lot::{Mutex, RwLock};
 use prometheus_client::metrics::family::Family;
 
 use super::bounded::{BoundedNames, OTHER};
+use super::labels::SERIES_FOR_EACH_SERVICE;
 
-/// Maximum number of label sets of a family without routes. In further ones, bounded labels are `other`.
+/// Maximum number of label sets of a family without routes or services. In further ones, bounded labels are `other`.
 pub const MAX_SERIES: usize = 1000;
 
 pub(super) type Pairs<const N: usize> = [(&'static str, Arc<str>); N];
@@ -24,6 +25,8 @@ pub struct By<M, const N: usize> {
     series: Series<M, N>,
     count: Arc<AtomicUsize>,
     max_series: usize,
+    /// Services or usage groups, whose limit raises `max_series`.
+    services: Option<Arc<BoundedNames>>,
     forgets: Option<Arc<Forgets<N>>>,
 }
 
@@ -37,11 +40,20 @@ struct Forgets<const N: usize> {
 
 impl<M: Clone, const N: usize> By<M, N> {
     pub(super) fn new(names: [&'static str; N], bounds: [Option<Arc<BoundedNames>>; N], series: Series<M, N>) -> Self {
-        By { names, bounds, series, count: Arc::default(), max_series: MAX_SERIES, forgets: None }
+        By { names, bounds, series, count: Arc::default(), max_series: MAX_SERIES, services: None, forgets: None }
     }
 
     pub(super) fn without_max_series(self) -> Self {
         By { max_series: usize::MAX, ..self }
+    }
+
+    pub(super) fn with_room_for(self, services: Arc<BoundedNames>) -> Self {
+        By { services: Some(services), ..self }
+    }
+
+    fn max_series(&self) -> usize {
+        let services = self.services.as_ref().map_or(0, |services| services.max());
+        self.max_series.max(services.saturating_mul(SERIES_FOR_EACH_SERVICE))
     }
 
     /// Removes the series of tenants when they are idle.
@@ -58,10 +70,10 @@ impl<M: Clone, const N: usize> By<M, N> {
             return metric;
         }
         // Two threads may count one set twice: the bound only gets tighter.
-        if self.count.fetch_add(1, Ordering::Relaxed) < self.max_series {
+        if self.count.fetch_add(1, Ordering::Relaxed) < self.max_series() {
             return self.create(pairs);
         }
-        self.count.store(self.max_series, Ordering::Relaxed);
+        self.count.store(self.max_series(), Ordering::Relaxed);
         let overflow = self.pairs(values, true);
         self.existing(&overflow).unwrap_or_else(|| self.create(overflow))
     }

@@ -11,7 +11,10 @@ use super::family::{By, Forget, Series};
 
 /// Maximum number of tenants with a label value of their own. Further ones count as `other`.
 pub const MAX_TENANT_LABELS: usize = 500;
+/// The default of `server.max_service_labels`.
 pub const MAX_SERVICE_LABELS: usize = 500;
+/// A metric has room for this many series of each service or usage group, because these have several profile types.
+pub const SERIES_FOR_EACH_SERVICE: usize = 10;
 /// The default of `server.max_tenant_histograms`.
 const MAX_TENANT_HISTOGRAMS: usize = 20;
 const MAX_PROFILE_NAME_LABELS: usize = 64;
@@ -35,6 +38,7 @@ pub struct MetricLabel {
 enum Bound {
     Tenants,
     Services,
+    UsageGroups,
     ProfileTypes,
     ProfileNames,
     Routes,
@@ -42,6 +46,7 @@ enum Bound {
 
 pub const TENANT: MetricLabel = MetricLabel { name: "tenant", bound: Some(Bound::Tenants) };
 pub const SERVICE: MetricLabel = MetricLabel { name: "service_name", bound: Some(Bound::Services) };
+pub const USAGE_GROUP: MetricLabel = MetricLabel { name: "usage_group", bound: Some(Bound::UsageGroups) };
 pub const PROFILE_TYPE: MetricLabel = MetricLabel { name: "profile_type", bound: Some(Bound::ProfileTypes) };
 
 /// A label whose values are names of profiles.
@@ -65,6 +70,7 @@ pub(super) struct LabelValues {
     tenants: Arc<BoundedNames>,
     pub(super) tenants_with_histograms: Arc<BoundedNames>,
     services: Arc<BoundedNames>,
+    usage_groups: Arc<BoundedNames>,
     profile_types: Arc<BoundedNames>,
     profile_names: Arc<BoundedNames>,
     routes: Arc<BoundedNames>,
@@ -81,7 +87,15 @@ impl Default for LabelValues {
         LabelValues {
             tenants: at_most(MAX_TENANT_LABELS),
             tenants_with_histograms: at_most(MAX_TENANT_HISTOGRAMS),
-            services: at_most(MAX_SERVICE_LABELS),
+            services: Arc::new(BoundedNames::new(MAX_SERVICE_LABELS).warning_once(
+                "further services count as other in the metrics, and get no alerts about their usage: raise \
+                 server.max_service_labels",
+            )),
+            usage_groups: Arc::new(
+                BoundedNames::new(MAX_SERVICE_LABELS).warning_once(
+                    "further usage groups count as other in the metrics: raise server.max_service_labels",
+                ),
+            ),
             profile_types: at_most(MAX_PROFILE_NAME_LABELS),
             profile_names: at_most(MAX_PROFILE_NAME_LABELS),
             routes: at_most(MAX_ROUTE_LABELS),
@@ -93,6 +107,11 @@ impl Default for LabelValues {
 }
 
 impl LabelValues {
+    pub(super) fn set_max_services(&self, max: usize) {
+        self.services.set_max(max);
+        self.usage_groups.set_max(max);
+    }
+
     pub(super) fn bound<M, const N: usize>(&mut self, labels: [MetricLabel; N], series: Series<M, N>) -> By<M, N>
     where
         M: TypedMetric + Clone + Send + Sync + 'static,
@@ -102,11 +121,16 @@ impl LabelValues {
             Bound::Tenants if is_histogram => self.tenants_with_histograms.clone(),
             Bound::Tenants => self.tenants.clone(),
             Bound::Services => self.services.clone(),
+            Bound::UsageGroups => self.usage_groups.clone(),
             Bound::ProfileTypes => self.profile_types.clone(),
             Bound::ProfileNames => self.profile_names.clone(),
             Bound::Routes => self.routes.clone(),
         };
-        let family = By::new(labels.map(|label| label.name), labels.map(|label| label.bound.map(values)), series);
+        let mut family = By::new(labels.map(|label| label.name), labels.map(|label| label.bound.map(values)), series);
+        let mut bounds = labels.iter().filter_map(|label| label.bound);
+        if let Some(bound) = bounds.find(|bound| matches!(bound, Bound::Services | Bound::UsageGroups)) {
+            family = family.with_room_for(values(bound));
+        }
         // Routes, methods and status codes are few, and an alert must see the first error of each route.
         if labels.iter().any(|label| label.bound == Some(Bound::Routes)) {
             return family.without_max_series();

@@ -18,6 +18,7 @@ Cardinality is bounded. Tenants and profile names above the limits are counted a
 
 - 500 tenants have counters, until they have pushed nothing for two days.
 - 20 tenants have histograms (`server.max_tenant_histograms`), until they have pushed nothing for an hour.
+- 500 services, and as many usage groups, have series of their own (`server.max_service_labels`).
 - The 100 tenants whose blocks changed last, and every tenant with damaged or lost blocks, have gauges of their blocks.
 ";
 
