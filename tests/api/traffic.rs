@@ -300,6 +300,51 @@ fn a_canary_with_more_requests_is_no_regression_if_the_counts_have_its_version()
     assert_eq!(["by-version", "together"].map(found), [json!([]), json!([["(all functions)"]])]);
 }
 
+/// Multiplies the counts of the two minutes from `minute` on.
+fn version_with_spike(scene: &Scene, service: &str, version: u32, shop: Shop, minute: i64, factors: [f64; 2]) {
+    let (labels, minutes) = (format!("version={version}"), if version == 1 { OLD } else { NEW });
+    let requests = [0, 1].map(|endpoint| shop.requests[endpoint] * factors[endpoint]);
+    scene.profiles(service, &labels, minutes.clone(), shop);
+    scene.counts(service, &labels, minutes.start..minute, shop);
+    scene.counts(service, &labels, minute..minute + STEP, Shop { requests, ..shop });
+    scene.counts(service, &labels, minute + STEP..minutes.end, shop);
+}
+
+#[test]
+fn a_spike_of_the_counts_turns_no_gate_around() {
+    const LEFT_OUT: &str = "minutes are left out, because their counts do not fit the profiles";
+    let scene = Scene::new(&[]);
+    scene.version("slower", 1, OLD, USUAL);
+    version_with_spike(&scene, "slower", 2, ALL_SLOWER, 230, [28.0; 2]);
+    version_with_spike(&scene, "mix", 1, USUAL, 190, [1.0, 50.0]);
+    scene.version("mix", 2, NEW, MORE_SEARCHES);
+
+    let lines = ["requests 0 %; cost of each +50 %", LEFT_OUT];
+    ends_with(&scene.diff("slower"), 1, &lines);
+    has(&scene.regressions("slower")["regressions"][0]["summary"].to_string(), &lines);
+    ends_with(&scene.diff("mix"), 0, &["requests +33 %; cost of each +50 %", LEFT_OUT]);
+    assert_eq!(scene.regressions("mix")["regressions"], json!([]));
+
+    let report = scene.past.get(&scene.server.client(), "endpoints", OLD, "");
+    let rows = report["rows"].as_array().unwrap();
+    let search = rows.iter().find(|row| row["service"] == "mix" && row["name"] == "GET /search").unwrap();
+    assert_eq!((search["costOfEach"].as_f64().unwrap() / 1e6).round(), 10.0, "{report}");
+    assert_eq!(report["marks"][0]["id"], "wrong-counts", "{report}");
+}
+
+#[test]
+fn counts_of_two_kinds_of_source_do_not_add_up() {
+    let scene = Scene::new(&[]);
+    for (service, scope) in [("datadog", "com.datadoghq/go"), ("load-test", "flamectl/record")] {
+        scene.profiles(service, "version=1", 0..20, USUAL);
+        scene.counts(service, &format!("otel.scope.name={scope},pod=a"), 0..16, USUAL);
+        scene.counts(service, "", 6..20, USUAL);
+    }
+    let report = scene.past.get(&scene.server.client(), "endpoints", 0..20, "");
+    let requests = report["rows"].as_array().unwrap().iter().map(|row| row["requests"].as_f64().unwrap().round());
+    assert_eq!(requests.sum::<f64>(), 2.0 * 3.0 * 120.0, "{report}");
+}
+
 #[test]
 fn counts_with_a_long_gap_are_not_used() {
     let scene = Scene::new(&[]);

@@ -16,6 +16,7 @@ mod perf;
 mod problem;
 mod process;
 mod python;
+mod rate_query;
 mod recorder;
 mod requests;
 mod scrape;

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use flamestore_model::labels::names::PROFILE_NAME;
 use flamestore_model::requests::NAME;
+use flamestore_model::senders::RECORDER_LABEL;
 use flamestore_model::time::{HOUR_NANOS, TimeRange};
 use flamestore_pprof::encode_requests;
 
@@ -25,13 +26,16 @@ impl Recorded {
 
     /// Returns the number of requests of a run. A profile can stand for about an hour, so a longer run gets equal parts.
     pub fn of_run(id: &str, labels: &BTreeMap<String, String>, time: TimeRange, requests: i64) -> Vec<Recorded> {
+        // The label tells this number from the counts of Prometheus, so that queries do not add them up.
+        let mut labels = labels.clone();
+        labels.insert(RECORDER_LABEL.0.to_owned(), RECORDER_LABEL.1.to_owned());
         let nanos = time.to_nanos - time.from_nanos;
         let parts = (nanos - 1).max(0) / HOUR_NANOS + 1;
         let share = |whole: i64, part: i64| (i128::from(whole) * i128::from(part) / i128::from(parts)) as i64;
         let of_part = |part: i64| {
             let [from_nanos, to_nanos] = [part, part + 1].map(|limit| time.from_nanos + share(nanos, limit));
             let counts = BTreeMap::from([(String::new(), share(requests, part + 1) - share(requests, part))]);
-            Recorded::of_requests(format!("{id}-{part}"), labels, TimeRange { from_nanos, to_nanos }, &counts)
+            Recorded::of_requests(format!("{id}-{part}"), &labels, TimeRange { from_nanos, to_nanos }, &counts)
         };
         (0..parts).map(of_part).collect()
     }

@@ -98,11 +98,7 @@ pub struct RequestQuery {
 
 impl RequestQuery {
     pub fn new(url: &str, query: String) -> Result<RequestQuery, String> {
-        let has_counter = ["_total", "_count"].iter().any(|ending| query.contains(ending));
-        // The name of a recording rule has a colon.
-        if has_counter && !["rate", "increase", ":"].iter().any(|word| query.contains(word)) {
-            return Err("query must give the requests a second: take the rate of a counter, as in rate(…[2m])".into());
-        }
+        crate::rate_query::check(&query)?;
         let folder = |path: &str| path.trim_end_matches("/api/v1/query").to_owned();
         let invalid = "requests_from must be like http://[user:password@]host:9090, without a query";
         Ok(RequestQuery { url: with_path(url, folder).ok_or(invalid)?, query })
@@ -205,12 +201,6 @@ impl FromStr for ProfileKind {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_query_for_a_plain_counter_is_refused() {
-        let is_taken = |query: &str| RequestQuery::new("http://h", query.into()).is_ok();
-        assert_eq!(["sum(a_total)", "rate(a_total[2m])", "job:a_total:per_second"].map(is_taken), [false, true, true]);
-    }
 
     #[test]
     fn a_url_leads_to_the_folder_of_pprof_and_is_shown_without_its_password() {

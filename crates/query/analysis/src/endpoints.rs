@@ -122,6 +122,9 @@ impl Session {
                 row.cost_of_each = traffic.cost_of_each_in(&row.name);
                 // The rates of the traffic are means over the time with counts, and the cost is one over the range.
                 row.requests = row.cost_of_each.map(|each| row.cost / (each * scale));
+                if traffic.left_out_minutes() > 0 {
+                    report.marks.insert(Mark::WRONG_COUNTS);
+                }
             }
         }
         add_spans(&mut report.rows, spans);

@@ -35,6 +35,13 @@ pub struct TrafficChange {
     /// Set if each request costs at least 20 % more than the causes explain.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub all_requests: Option<AllRequests>,
+    /// The figures lack this many minutes of both sides, in which the counts do not fit the profiles.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub left_out_minutes: u64,
+}
+
+fn is_zero(number: &u64) -> bool {
+    *number == 0
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -88,10 +95,16 @@ impl TrafficChange {
         text
     }
 
-    /// Returns both numbers, and then a clause for each endpoint. `shown` formats the name of an endpoint.
+    /// Returns both numbers, and then a clause for each endpoint and one for the minutes that are left out. `shown` formats
+    /// the name of an endpoint.
     pub fn lines(&self, shown: impl Fn(&str) -> String) -> Vec<String> {
         let endpoints = self.endpoints.iter().map(|endpoint| endpoint.words(&shown));
-        std::iter::once(self.words()).chain(endpoints).collect()
+        let left_out = match self.left_out_minutes {
+            0 => None,
+            1 => Some("1 minute is left out, because its counts do not fit the profiles".to_owned()),
+            minutes => Some(format!("{minutes} minutes are left out, because their counts do not fit the profiles")),
+        };
+        std::iter::once(self.words()).chain(endpoints).chain(left_out).collect()
     }
 
     /// Returns the growth of all requests, if it is a regression.
@@ -144,6 +157,7 @@ mod tests {
             change_per_instance: Some(-0.5),
             cost_of_each: Some(0.49),
             endpoints: vec![endpoint("a", 2.1, Some(0.01)), endpoint("b", 0.4, Some(-0.3)), endpoint("c", -0.7, None)],
+            left_out_minutes: 2,
             ..TrafficChange::default()
         };
         let expected = [
@@ -151,6 +165,7 @@ mod tests {
             "A has 3.1 times the requests, at the same cost of each",
             "B has 40 % more requests; cost of each -30 %",
             "C has 70 % fewer requests",
+            "2 minutes are left out, because their counts do not fit the profiles",
         ];
         assert_eq!(change.lines(str::to_uppercase), expected);
     }

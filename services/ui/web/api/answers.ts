@@ -157,7 +157,7 @@ export interface CauseCost {
 
 /**
  * `insufficient`: There is too little data for a statement, or requests cost more at another traffic.
- * `partial`: Some data could not be read.
+ * `partial`: Some data could not be read, or some profiles were refused.
  * `skipped`: The time ran out, or a query failed.
  */
 export type CheckStatus = 'examined' | 'insufficient' | 'partial' | 'skipped';
@@ -1123,6 +1123,8 @@ export interface TrafficChange {
   endpoints?: EndpointChange[];
   /** The counts have the span names of the profiles. Otherwise a busier endpoint can look slower. */
   knowsEndpoints: boolean;
+  /** The figures lack this many minutes of both sides, in which the counts do not fit the profiles. */
+  leftOutMinutes?: number;
 }
 
 export interface UnexaminedType {

@@ -30,11 +30,19 @@ function describeEndpoint({ name, change, costOfEach }: EndpointChange): string 
   return `${name} has ${requests}, ${cost}`;
 }
 
+function describeLeftOut(minutes: number): string[] {
+  if (minutes === 0) return [];
+  const start = minutes === 1 ? '1 minute is left out, because its' : `${minutes} minutes are left out, because their`;
+  return [`${start} counts do not fit the profiles`];
+}
+
 /** `Requests +29 %; cost of each +45 %. GET /search has 3.2 times the requests, at the same cost of each.` */
-export function describeTraffic({ change, changePerInstance, costOfEach, endpoints = [] }: TrafficChange): string {
+export function describeTraffic(traffic: TrafficChange): string {
+  const { change, changePerInstance, costOfEach, endpoints = [], leftOutMinutes = 0 } = traffic;
   const perInstance = changePerInstance === undefined ? '' : ` (${signed(changePerInstance)} per instance)`;
   const ofEach = costOfEach === undefined ? '' : `; cost of each ${signed(costOfEach)}`;
-  return `${[`Requests ${signed(change)}${perInstance}${ofEach}`, ...endpoints.map(describeEndpoint)].join('. ')}.`;
+  const details = [...endpoints.map(describeEndpoint), ...describeLeftOut(leftOutMinutes)];
+  return `${[`Requests ${signed(change)}${perInstance}${ofEach}`, ...details].join('. ')}.`;
 }
 
 export function describeAllRequests({ change, verdict }: AllRequests): string {

@@ -33,6 +33,13 @@ const RETRY: Duration = Duration::from_secs(5);
 const GROUP: usize = 100;
 const PAUSE: Duration = Duration::from_millis(100);
 
+/// Thanos and VictoriaMetrics otherwise answer with the data of their remaining nodes. Other stores ignore these parameters.
+const ONLY_WHOLE_ANSWERS: [(&str, &str); 2] = [("partial_response", "false"), ("deny_partial_response", "1")];
+/// Thanos and VictoriaMetrics report a missing node with the status of a wrong query, and with one of these words.
+const OUTAGE_WORDS: [&str; 4] = ["rpc error", "partial", "unavailable", "connection"];
+const ACCESS_ADVICE: &str = "give it a tenant with outbound.headers, a token with outbound.credentials_files, or \
+    user:password@ in requests_from";
+
 /// The reason why a minute has no counts.
 struct NoCounts {
     problem: Problem,
@@ -40,9 +47,39 @@ struct NoCounts {
     may_pass: bool,
 }
 
+impl From<Problem> for NoCounts {
+    fn from(problem: Problem) -> Self {
+        NoCounts { problem, may_pass: false }
+    }
+}
+
 impl From<Fault> for NoCounts {
     fn from(fault: Fault) -> Self {
-        NoCounts { problem: Problem::new(Reason::Profiler, fault.to_string()), may_pass: false }
+        Problem::new(Reason::Profiler, fault.to_string()).into()
+    }
+}
+
+impl NoCounts {
+    /// Describes an answer whose status is not 200.
+    fn of_refusal(status: StatusCode, body: &[u8]) -> Self {
+        let words = answer::error(body);
+        let said = format!("Prometheus answers {status}{}{words}", if words.is_empty() { "" } else { ": " });
+        let problem = match status {
+            StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => {
+                Problem::new(Reason::Permission, format!("{said}; {ACCESS_ADVICE}"))
+            }
+            StatusCode::NOT_FOUND => Problem::new(
+                Reason::NotFound,
+                format!("{said}; there is no /api/v1/query below this URL: check requests_from"),
+            ),
+            _ => Problem::new(Reason::Profiler, said),
+        };
+        let may_pass = match status {
+            StatusCode::BAD_REQUEST => false,
+            StatusCode::UNPROCESSABLE_ENTITY => OUTAGE_WORDS.iter().any(|word| words.contains(word)),
+            _ => true,
+        };
+        NoCounts { problem, may_pass }
     }
 }
 
@@ -55,6 +92,7 @@ fn url_of(source: &RequestQuery, query: &str, time_ms: i64) -> String {
     let mut parameters = form_urlencoded::Serializer::new(String::new());
     parameters.append_pair("query", query);
     parameters.append_pair("time", &(time_ms / 1000).to_string());
+    parameters.extend_pairs(ONLY_WHOLE_ANSWERS);
     format!("{}/api/v1/query?{}", source.url.to_string().trim_end_matches('/'), parameters.finish())
 }
 
@@ -125,25 +163,9 @@ impl Scraper {
             ),
             (Ok(StatusCode::OK), _) => {
                 let labels = self.target.labels.clone();
-                let counts = blocking(move || answer::read(&body.bytes, &labels)).await?;
-                counts.map_err(|problem| NoCounts { problem, may_pass: false })
+                blocking(move || answer::read(&body.bytes, &labels)).await?
             }
-            (Ok(status @ (StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN)), _) => fails(
-                true,
-                Reason::Permission,
-                format!("Prometheus answers {status}: {}", self.parts.fetch.access_advice()),
-            ),
-            (Ok(StatusCode::NOT_FOUND), _) => {
-                fails(true, Reason::NotFound, "there is no /api/v1/query below this URL: check requests_from".into())
-            }
-            (Ok(status), _) => {
-                let is_wrong_query = [StatusCode::BAD_REQUEST, StatusCode::UNPROCESSABLE_ENTITY].contains(&status);
-                fails(
-                    !is_wrong_query,
-                    Reason::Profiler,
-                    format!("Prometheus answers {status}: {}", answer::error(&body.bytes)),
-                )
-            }
+            (Ok(status), _) => Err(NoCounts::of_refusal(status, &body.bytes)),
         }
     }
 }
@@ -172,6 +194,10 @@ mod tests {
     #[derive(Clone, Copy, PartialEq)]
     enum Cause {
         Unreachable,
+        /// It lacks a node. It refuses the query if that asks for a whole answer.
+        Degraded,
+        /// It ignores that wish, and says so in its answer.
+        Partial,
         Stopped,
         StoppedDuringDeploy,
         /// It also cannot be reached in this minute.
@@ -181,7 +207,8 @@ mod tests {
     impl Prometheus {
         /// Like `rate`, it takes the increase from the first to the last sample of a range.
         fn rate(&self, seconds: i64, time: i64) -> Option<f64> {
-            let is_scraped = |at: &i64| self.outage == Cause::Unreachable || !self.down.contains(&(at / 60));
+            let keeps_scraping = matches!(self.outage, Cause::Unreachable | Cause::Degraded | Cause::Partial);
+            let is_scraped = |at: &i64| keeps_scraping || !self.down.contains(&(at / 60));
             let samples = Vec::from_iter((time - seconds..time).filter(is_scraped));
             let span = samples.last()? + 1 - samples.first()?;
             let increase = if self.outage == Cause::StoppedDuringDeploy { samples.len() as i64 } else { span };
@@ -193,6 +220,17 @@ mod tests {
     impl Fetch for Prometheus {
         async fn get(&self, url: &str, _: Duration, body: &mut ScrapedBody) -> Result<StatusCode, String> {
             let minute = self.clock.now_millis() / MINUTE_MS;
+            if self.down.contains(&minute) && [Cause::Degraded, Cause::Partial].contains(&self.outage) {
+                if self.outage == Cause::Degraded && url.ends_with("&partial_response=false&deny_partial_response=1") {
+                    body.append(br#"{"error":"proxy Series(): rpc error: code = Aborted"}"#);
+                    return Ok(StatusCode::UNPROCESSABLE_ENTITY);
+                }
+                let result = json!([{"metric": {"service_name": "a"}, "value": [0, "0.5"]}]);
+                let is_partial = self.outage == Cause::Partial;
+                let answer = json!({"isPartial": is_partial, "data": {"resultType": "vector", "result": result}});
+                body.append(answer.to_string().as_bytes());
+                return Ok(StatusCode::OK);
+            }
             if self.down.contains(&minute) || self.outage == Cause::StoppedAndLaterUnreachable(minute) {
                 return Err("refused".into());
             }
@@ -240,7 +278,20 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn each_minute_is_stored_once_also_after_an_outage() {
-        assert_eq!(stored_minutes(110..120, Cause::Unreachable).await, Vec::from_iter(92..=157));
+        for cause in [Cause::Unreachable, Cause::Degraded, Cause::Partial] {
+            assert_eq!(stored_minutes(110..120, cause).await, Vec::from_iter(92..=157));
+        }
+    }
+
+    #[test]
+    fn a_refusal_has_the_words_of_the_store() {
+        let NoCounts { problem, may_pass } = NoCounts::of_refusal(StatusCode::UNAUTHORIZED, b"no org id\n");
+        assert!(
+            may_pass && problem.message.contains("401 Unauthorized: no org id; give it a tenant with outbound.headers")
+        );
+        assert!(
+            !NoCounts::of_refusal(StatusCode::UNPROCESSABLE_ENTITY, br#"{"error":"many-to-many matching"}"#).may_pass
+        );
     }
 
     #[tokio::test(start_paused = true)]

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use flamestore_contract::{Answer, QuantityQuery, QuantitySteps, Query, QueryResult, produce, whole};
 use flamestore_flamegraph::quantity::{CoveredTime, QuantityOptions};
 use flamestore_model::labels::names::SERVICE_NAME;
+use flamestore_model::meaning::table::REQUESTS;
 use flamestore_model::profilers::{PROFILER_LABELS, ProfilerKind};
 use flamestore_model::senders::USUAL_DURATION_MS;
 use flamestore_model::short_types::TypePart;
@@ -219,16 +220,18 @@ fn parts_of(
 ) -> Result<(Vec<CountedPart>, Vec<String>), Fault> {
     let mut parts = Vec::new();
     let mut divided = Vec::new();
+    // Each source of counts, such as Prometheus, has all requests of its service, whatever places it names.
+    let are_counts = select.profile_type.as_ref().is_some_and(|one| REQUESTS.includes(one));
     let mut whole = BTreeMap::<(Profiler, bool), Vec<String>>::new();
     for (service, groups) in services {
         let rivals = in_order(groups, places.get(&service).map(Vec::as_slice).unwrap_or_default());
         let mut is_guess = false;
         let mut counted_shares = Vec::new();
         for (at, rival) in rivals.iter().enumerate() {
-            let better = Vec::from_iter(rivals[..at].iter().filter(|other| other.can_displace(rival)));
+            let better = Vec::from_iter(rivals[..at].iter().filter(|other| other.can_displace(rival, are_counts)));
             let shares = rival.activity.shares_beside(&Vec::from_iter(better.iter().map(|other| &other.activity)))?;
             for other in better.iter().filter(|other| runs_beside(&rival.activity.time, &other.activity.time)) {
-                is_guess |= !rival.activity.has_same_names_as(&other.activity);
+                is_guess |= !are_counts && !rival.activity.has_same_names_as(&other.activity);
                 is_guess |= rival.activity.has_namesakes_of(&other.activity);
                 is_guess |= shares.is_some() && other.load() < MIN_WORK_SHARE * rival.load();
             }
@@ -267,7 +270,8 @@ fn in_order(groups: Vec<Group>, places: &[Group]) -> Vec<Rival> {
         let series = Vec::from_iter(own.map(|group| (&group.labels, group.time.as_ref())));
         let activity = Activity { time: time.unwrap_or_default(), places: Places::of(&series) };
         let is_unnamed = matches!(profiler.kind, ProfilerKind::Other | ProfilerKind::OpenTelemetry);
-        let is_anonymous = is_unnamed && !series.is_empty() && activity.places.is_none();
+        let has_place = series.iter().any(|(labels, _)| place_labels().any(|name| labels.get(name).is_some()));
+        let is_anonymous = is_unnamed && !series.is_empty() && !has_place;
         rivals.push(Rival { profiler, activity, amount, is_anonymous });
     }
     let are_comparable = rivals.iter().all(|rival| rival.activity.is_comparable_with(&rivals[0].activity));
@@ -280,12 +284,12 @@ fn in_order(groups: Vec<Group>, places: &[Group]) -> Vec<Rival> {
 
 impl Rival {
     /// Profilers that must be set up in each process usually have different ones, as during a change from one to the other.
-    fn can_displace(&self, other: &Rival) -> bool {
+    fn can_displace(&self, other: &Rival, are_counts: bool) -> bool {
         let is_external = self.profiler.kind.is_external() || other.profiler.kind.is_external();
         let has_pods = self.activity.has_pods() || other.activity.has_pods();
         let shows_same_pods = has_pods && self.activity.has_same_names_as(&other.activity);
         let are_different = self.profiler.kind != other.profiler.kind && !(self.is_anonymous && other.is_anonymous);
-        are_different && self.amount > 0.0 && (is_external || shows_same_pods)
+        are_different && self.amount > 0.0 && (are_counts || is_external || shows_same_pods)
     }
 
     /// The mean rate in one of its places.

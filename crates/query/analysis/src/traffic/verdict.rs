@@ -47,7 +47,7 @@ fn is_same(ratio: f64) -> bool {
 }
 
 /// Returns whether the values of a type grow with the work that is done.
-fn is_work(profile_type: &ProfileType) -> bool {
+pub(super) fn is_work(profile_type: &ProfileType) -> bool {
     QuantityKind::of(profile_type) == QuantityKind::Rate
         && !is_waiting(profile_type)
         && ![&WALL_TIME, &WALL_SAMPLES].iter().any(|wall| wall.includes(profile_type))
@@ -109,7 +109,7 @@ impl Session {
         if later.to_nanos - later.from_nanos < MIN_WARM_MS * MILLISECOND_NANOS {
             return Ok(None);
         }
-        Box::pin(self.traffic(counts, &whole.wanted, later)).await
+        Box::pin(self.traffic_within(counts, &whole.wanted, later, Some(&whole.left_out))).await
     }
 }
 
@@ -204,6 +204,7 @@ impl Changes<'_> {
             knows_endpoints: self.0.before.counted_part() >= MIN_COUNTED,
             endpoints: self.changed_endpoints(requests.ratio(), is_work, all_requests.is_some()),
             all_requests,
+            left_out_minutes: self.0.before.left_out_minutes() + self.0.after.left_out_minutes(),
         }
     }
 

@@ -8,6 +8,7 @@ use flamestore_model::time::{MILLISECOND_NANOS, MINUTE_MS, TimeRange};
 use serde::Deserialize;
 use serde_json::value::RawValue;
 
+use super::NoCounts;
 use crate::backlog::Recorded;
 use crate::problem::{Problem, Reason};
 
@@ -42,11 +43,14 @@ impl Counts {
 }
 
 #[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
 struct Response<'a> {
     #[serde(borrow)]
     data: Data<'a>,
     #[serde(default)]
     warnings: Vec<String>,
+    #[serde(default)]
+    is_partial: bool,
 }
 
 #[derive(Deserialize)]
@@ -68,7 +72,7 @@ fn wrong(message: impl Into<String>) -> Problem {
 }
 
 fn quoted(text: &str) -> String {
-    text.lines().next().unwrap_or_default().chars().take(MAX_QUOTED_CHARS).collect()
+    text.trim().lines().next().unwrap_or_default().chars().take(MAX_QUOTED_CHARS).collect()
 }
 
 /// Returns the message in a response that has failed.
@@ -84,15 +88,22 @@ pub(super) fn error(body: &[u8]) -> String {
 }
 
 /// `fixed` labels replace those of the series.
-pub(super) fn read(body: &[u8], fixed: &[(String, String)]) -> Result<Counts, Problem> {
-    let Response { data, warnings } = serde_json::from_slice(body)
+pub(super) fn read(body: &[u8], fixed: &[(String, String)]) -> Result<Counts, NoCounts> {
+    let Response { data, warnings, is_partial } = serde_json::from_slice(body)
         .map_err(|_| wrong("the answer is not that of a Prometheus query: check requests_from"))?;
+    // Remarks about the query begin with this word. Other warnings come from a storage that has failed.
+    let failure = warnings.iter().find(|warning| !warning.starts_with("PromQL "));
+    if is_partial || failure.is_some() {
+        let cause = failure.map_or("isPartial".to_owned(), |warning| quoted(warning));
+        return Err(NoCounts { problem: wrong(format!("Prometheus gives a partial answer: {cause}")), may_pass: true });
+    }
     if data.result_type != "vector" {
-        return Err(wrong(format!("the query gives a {}: it must give an instant vector", quoted(&data.result_type))));
+        let message = format!("the query gives a {}: it must give an instant vector", quoted(&data.result_type));
+        return Err(wrong(message).into());
     }
     if data.result.len() > MAX_SERIES {
         let message = format!("the query gives more than {MAX_SERIES} series: sum by fewer labels");
-        return Err(Problem::new(Reason::Limit, message));
+        return Err(Problem::new(Reason::Limit, message).into());
     }
     let mut problems =
         BTreeSet::from_iter(warnings.first().map(|it| wrong(format!("Prometheus warns: {}", quoted(it)))));
@@ -156,7 +167,7 @@ mod tests {
         let result =
             Vec::from_iter(series.iter().map(|(metric, value)| json!({"metric": metric, "value": [1.5, value]})));
         let body = json!({"status": "success", "data": {"resultType": "vector", "result": result}});
-        read(body.to_string().as_bytes(), &[("env".into(), "prod".into())])
+        read(body.to_string().as_bytes(), &[("env".into(), "prod".into())]).map_err(|failure| failure.problem)
     }
 
     fn values(profile: &Recorded) -> Vec<i64> {
@@ -204,13 +215,18 @@ mod tests {
     #[test]
     fn each_wrong_answer_names_its_cause() {
         let too_many = vec![(json!({"service_name": "a"}), "1"); MAX_SERIES + 1];
-        let of_text = |text: &str| read(text.as_bytes(), &[]);
+        let of_text = |text: &str| read(text.as_bytes(), &[]).map_err(|failure| failure.problem);
         for (counts, words) in [
             (read_vector(&too_many), "more than 10000 series"),
             (read_vector(&[]), "no series"),
             (read_vector(&[(json!({"job": "a"}), "1")]), "lack the label service_name"),
             (of_text(r#"{"data":{"resultType":"scalar","result":[1,"2"]}}"#), "gives a scalar"),
             (of_text(r#"{"data":{"resultType":"vector","result":[{"metric":{},"histogram":[]}]}}"#), "histogram_count"),
+            (
+                of_text(r#"{"warnings":["node down"],"data":{"resultType":"vector","result":[]}}"#),
+                "partial answer: node down",
+            ),
+            (of_text(r#"{"warnings":["PromQL info: x"],"data":{"resultType":"vector","result":[]}}"#), "no series"),
             (of_text("<html>"), "check requests_from"),
         ] {
             let problem = counts.map_or_else(|problem| problem, |mut counts| counts.problems.remove(0));
