@@ -100,10 +100,10 @@ table! {
     NoUsableSamples = "no-usable-samples", Invalid, Some(Discard::MalformedProfile), [],
         "All samples of a profile are invalid.", "send samples with known locations and no negative values";
     ProfileTooLarge = "profile-too-large", Invalid, Some(Discard::ProfileSizeLimit), ["limits.max_profile_size_bytes"],
-        "The uncompressed size of a profile exceeds the limit.", "send profiles more often";
+        "A profile is too large to be made to fit the limit of size.", "send profiles more often";
     TooManySamples = "too-many-samples", Invalid, Some(Discard::SamplesLimit),
         ["limits.max_profile_stacktrace_samples"],
-        "A profile has too many samples.", "send profiles more often";
+        "A profile has too many samples to be made to fit the limit.", "send profiles more often";
     TooManySampleLabels = "too-many-sample-labels", Invalid, Some(Discard::SampleLabelsLimit),
         ["limits.max_profile_stacktrace_sample_labels"],
         "A sample has too many labels.", "send fewer labels";
