@@ -305,12 +305,12 @@ fn profiles_without_a_selected_sample_count_as_zero_in_heads_and_blocks() {
             let wait = writer.frame("wait");
             writer.sample(&[wait], &[10], &[]);
             if time == 300 {
-                writer.sample(&[wait], &[800], &[EncodedLabel::Text { key: "route", text: "x" }]);
+                writer.sample(&[wait], &[800], &[EncodedLabel::Text { key: "namespace", text: "x" }]);
             }
             scene.push("shop{pod=a}", [time, time + 15], "pprof", &writer.finish());
         }
     };
-    let filter = json!({"labelSelector": r#"{route="x"}"#});
+    let filter = json!({"labelSelector": r#"{namespace="x"}"#});
     let mean = |scene: &Scene, until| summary(&scene.ask(TYPE, [0, until], filter.clone())["total"], [("mean", 1.0)]);
     push(&scene, 0, 600);
     assert_eq!(mean(&scene, 600), [20.0]);

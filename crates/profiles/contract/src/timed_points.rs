@@ -1,24 +1,17 @@
 //! Reads the points from which quantities are computed.
 
 use flamestore_flamegraph::budget;
-use flamestore_model::kubernetes::{CONTAINER_LABELS, NAMESPACE_LABELS, TAG_LABEL, WORKLOAD_LABEL};
+use flamestore_model::kubernetes::POD_LABELS;
 use flamestore_model::labels::names::{SERVICE_NAME, SPY};
 use flamestore_model::profilers::PROFILER_LABELS;
-use flamestore_model::senders::PROCESS_LABELS;
-use flamestore_model::{Fault, Matcher, Select, Selector, SeriesPoints, TenantId, TreeQuery};
+use flamestore_model::{Fault, Matcher, Missing, Select, Selector, SeriesPoints, TenantId, TreeQuery};
 use futures::TryStreamExt;
 
 use crate::read::{Answer, Query, Reader};
 use crate::stream::produce;
 
-/// Usual labels that describe a whole process.
-const SHARED_LABELS: [&[&str]; 5] = [
-    &[SERVICE_NAME, SPY, WORKLOAD_LABEL, TAG_LABEL, "cluster", "env", "version"],
-    &PROCESS_LABELS,
-    &NAMESPACE_LABELS,
-    &CONTAINER_LABELS,
-    &PROFILER_LABELS,
-];
+/// Labels that describe a whole process. Programs also give their samples labels such as `namespace`, `host` and `version`.
+const SHARED_LABELS: [&[&str]; 3] = [&[SERVICE_NAME, SPY, "instance"], &POD_LABELS, &PROFILER_LABELS];
 
 /// Returns the points of a timed query, with those of its [other series](other_series).
 pub async fn timed_points(
@@ -32,7 +25,14 @@ pub async fn timed_points(
     let mut answer = Answer::whole(());
     let mut series = Vec::new();
     let mut bytes = 0;
-    while let Some(part) = parts.try_next().await? {
+    let mut is_of_others = false;
+    while let Some(mut part) = parts.try_next().await? {
+        if is_of_others {
+            // Their selectors are not the caller's, so the labels that these lack do not matter.
+            let missing = part.answer.completeness.iter().filter(|missing| **missing != Missing::DroppedLabel);
+            part.answer.completeness = missing.cloned().collect();
+        }
+        is_of_others |= part.is_last;
         let Some(result) = answer.add(part.answer) else { continue };
         let more = Answer::whole(result).points()?.value;
         bytes += more.iter().map(SeriesPoints::bytes).sum::<usize>();

@@ -160,6 +160,36 @@ async fn check_all(world: &World, when: &str) {
 }
 
 #[test]
+fn a_series_without_a_pod_does_not_make_two_profilers_add_up() {
+    runtime().block_on(async {
+        let world = start().await;
+        for sender in [("job", "unnamed"), OTEL.0] {
+            let labels = [("service_name", "shop"), sender, ("pod", "a")];
+            push(&world, minutes(&world, &labels, "inside", 0..HOURS)).await;
+            push(&world, minutes(&world, &labels[..2], "inside", 0..HOURS)).await;
+        }
+        check_loads(&world, "{}", [2.0, 0.0], "in heads").await;
+    });
+}
+
+#[test]
+fn hours_without_a_label_of_samples_count_as_zero_beside_summaries() {
+    runtime().block_on(async {
+        let world = start().await;
+        let labels = [("service_name", "shop"), ("route", "x")];
+        let mut profiles = minutes(&world, &labels[..1], "inside", 0..HOURS);
+        for (profile, labelled) in profiles.iter_mut().zip(minutes(&world, &labels, "inside", 0..1)) {
+            profile.series.extend(labelled.series);
+        }
+        push(&world, profiles).await;
+        summarise(&world).await;
+        let selector = r#"{service_name="shop", route="x"}"#;
+        let found = run(&world, quantities(TYPE, selector, [START_MS, END_MS], QuantityOptions::default()), true).await;
+        assert_near(number(&found.value["Quantities"]["total"]["summary"]["mean"]) / 1e9, 0.25, selector);
+    });
+}
+
+#[test]
 fn two_profilers_of_one_pod_count_once() {
     runtime().block_on(async {
         let world = start().await;

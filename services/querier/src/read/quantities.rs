@@ -11,11 +11,11 @@ use std::time::Duration;
 
 use flamestore_contract::{
     Answer, AnswerPart, AnswerSender, AnswerStream, QuantityQuery, Query, QueryResult, Reader, combine, next_part,
-    produce, timed_points,
+    other_series, produce, timed_points,
 };
 use flamestore_model::dropped::UsedLabels;
 use flamestore_model::labels::names::SERVICE_NAME;
-use flamestore_model::{Fault, FaultId, Missing, Point, SeriesPoints, TenantId};
+use flamestore_model::{Fault, FaultId, LabelQuery, LabelsWanted, Matcher, Missing, Point, SeriesPoints, TenantId};
 use futures::{StreamExt, TryStreamExt, stream};
 
 use super::gateways::{Division, Shares};
@@ -39,6 +39,8 @@ impl Sources<'_> {
         queries: &[Query],
         out: &AnswerSender,
     ) -> Result<(), Fault> {
+        let narrowed = Vec::from_iter(queries.iter().map(|query| self.with_named_services(tenant, query.clone())));
+        let queries: &Vec<Query> = &stream::iter(narrowed).buffered(PARALLEL_READS).try_collect().await?;
         match self.start(tenant, queries, self.usual_bytes(queries)).await {
             Ok(mut answers) => {
                 while let Some(answer) = answers.try_next().await? {
@@ -53,6 +55,22 @@ impl Sources<'_> {
             Err(fault) => return Err(fault),
         }
         Ok(())
+    }
+
+    /// Adds the services that a filter selects to it. Its [other series](other_series) would otherwise be those of the whole tenant.
+    async fn with_named_services(&self, tenant: &TenantId, mut query: Query) -> Result<Query, Fault> {
+        if let Some(select) = query.select_mut()
+            && select.selector.service().is_none()
+            && !other_series(select).is_empty()
+        {
+            let wanted = LabelsWanted::Of(vec![SERVICE_NAME.to_owned()]);
+            let found = self.cluster.labels(tenant, &LabelQuery { select: select.clone(), wanted }).await?;
+            if !found.is_partial() {
+                let services = found.value.iter().flatten().map(|label| &*label.value);
+                select.selector.matchers.extend(Matcher::any_of(SERVICE_NAME, services).ok());
+            }
+        }
+        Ok(query)
     }
 
     /// The memory for the points of each query.

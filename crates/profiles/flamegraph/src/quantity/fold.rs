@@ -11,8 +11,6 @@ use super::instance::Instance;
 use super::presence::MAX_GAP;
 use super::rows::{HeldSeries, InstanceRows, ProfileRows, Row};
 
-/// An instance is summed up to whole minutes, so that no row of a summary is cut.
-
 #[derive(Debug, Clone, Copy)]
 pub struct FoldOptions {
     pub kind: QuantityKind,
@@ -113,6 +111,7 @@ impl Fold {
         let last_part = self.last_part_nanos();
         let open = &mut self.instances[instance];
         let until = unread_from.saturating_sub(MAX_GAP).min(open.rest.to_nanos.saturating_sub(last_part));
+        // An instance is summed up to whole minutes, so that no row of a summary is cut.
         let until = until.saturating_sub(until.rem_euclid(MINUTE_NANOS));
         if until.saturating_sub(open.rest.from_nanos) >= MAX_GAP {
             open.prepare(unread_from);

@@ -18,7 +18,7 @@ const NONE: u32 = u32::MAX;
 pub struct Instance<'a> {
     rows: &'a InstanceRows,
     pub(super) window: NanosRange,
-    /// Those in the window and around it, sorted by their start.
+    /// Those in the window and around it, selected or not, sorted by their start.
     pub(super) readings: Vec<Reading>,
     /// The index of the reading of each profile.
     reading_of: Vec<u32>,
@@ -50,7 +50,9 @@ impl<'a> Instance<'a> {
         options: FoldOptions,
         mark_finder: &mut MarkFinder,
     ) -> Option<Self> {
-        rows.selected().find(|series| series.is_in_range || !series.rows.is_empty())?;
+        if !rows.selected().any(|series| series.is_in_range || !series.rows.is_empty()) {
+            return None;
+        }
         let timing = Timing::of(&rows.series.iter().find(|series| !series.rows.is_empty())?.labels);
         let range = NanosRange::of(options.range);
         let window = window.cut(range)?;

@@ -696,6 +696,17 @@ fn a_flame_graph_has_the_part_of_a_profile_that_is_in_the_range() {
 }
 
 #[test]
+fn pods_that_change_their_intervals_one_after_the_other_keep_their_shares() {
+    let mut store = Store::default();
+    for (pod, change) in [("a", 600), ("b", 1800)] {
+        store.pod(pod, every(15, 0, change), 15, 100);
+        store.pod(pod, every(60, change, 2400), 60, 100);
+    }
+    let (shares, _, error) = store.shares(QuantityKind::Level, [0, 2400]);
+    assert_close([shares[0], shares[1], error], [0.5, 0.5, 0.0]);
+}
+
+#[test]
 fn a_flame_graph_reports_weights_that_it_cannot_apply() {
     let mut store = Store::default();
     store.pod("a", every(10, 0, 3600), 10, 100);

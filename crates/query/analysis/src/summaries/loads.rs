@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use flamestore_contract::{
-    Answer, FoundSummary, LoadDecoder, QuantityQuery, QuantitySteps, Query, QueryResult, SeriesQuery,
+    Answer, FoundSummary, LoadDecoder, QuantityQuery, QuantitySteps, Query, QueryResult, SeriesQuery, other_series,
 };
 use flamestore_flamegraph::minutes::{MINUTES_OF_HOUR, StepEnds, StepValues};
 use flamestore_flamegraph::summary::SectionLoad;
@@ -70,7 +70,7 @@ impl Session {
             add: |sum, range, sections| sum.add_sections(range, sections),
             finish: |sum| QueryResult::Quantities(Box::new(sum)),
         };
-        self.sum_loads(tenant, &Query::Quantities(query.clone()), &needs, &part_of, sum).await
+        self.sum_loads(tenant, &Query::Quantities(query.clone()), needs, &part_of, sum).await
     }
 
     pub(super) async fn stored_series(
@@ -106,7 +106,7 @@ impl Session {
             },
             finish: QueryResult::Series,
         };
-        self.sum_loads(tenant, &Query::Series(query.clone()), &needs, &part_of, sum).await
+        self.sum_loads(tenant, &Query::Series(query.clone()), needs, &part_of, sum).await
     }
 
     /// Plans again until all summaries of a plan can be read.
@@ -114,19 +114,31 @@ impl Session {
         &self,
         tenant: &TenantLimits,
         query: &Query,
-        needs: &Needs,
+        mut needs: Needs,
         part_of: &PartOf<'_>,
         LoadSum { empty, add, finish }: LoadSum<S>,
     ) -> Result<Option<Answer<QueryResult>>, Fault> {
         let mut skipped = Skipped::default();
-        while let Some(plan) = self.plan(tenant, needs, &mut skipped, part_of).await? {
-            let of_pieces = add_pieces(&plan, needs, empty.clone(), add, &mut skipped).map_ok(|sum| sum.map(finish));
+        while let Some(plan) = self.plan(tenant, &needs, &mut skipped, part_of).await? {
+            // Such a plan only leaves out the hours without a label of the filter. If it is a label of samples, they count as 0.
+            if plan.pieces.is_empty() && !needs.prefers_samples && filters_one_service(query) {
+                needs.prefers_samples = true;
+                continue;
+            }
+            let of_pieces = add_pieces(&plan, &needs, empty.clone(), add, &mut skipped).map_ok(|sum| sum.map(finish));
             if let Some(answer) = self.answer_plan(tenant, query, &plan, of_pieces).await? {
                 return Ok(Some(answer));
             }
         }
         Ok(None)
     }
+}
+
+/// Whether a query asks for the quantities of one service, and may leave out some series of its instances.
+fn filters_one_service(query: &Query) -> bool {
+    let Query::Quantities(query) = query else { return false };
+    let select = &query.points.select;
+    select.selector.service().is_some() && !other_series(select).is_empty()
 }
 
 /// Returns the steps if the hours of a day must be cut for them, and can be.

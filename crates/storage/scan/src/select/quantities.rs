@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use flamestore_block::read::ProfileIds;
-use flamestore_contract::{Answer, InstanceShare, QuantityQuery, QueryResult, Reader, other_series};
+use flamestore_contract::{Answer, InstanceShare, QuantityQuery, QueryResult, other_series, timed_points};
 use flamestore_flamegraph::quantity::QuantitySum;
 use flamestore_model::{Fault, SeriesPoints, TenantId};
 use flamestore_tasks::blocking;
@@ -40,11 +40,7 @@ impl ReadContext {
         let lists_blocks = query.points.reads_samples() && has_all_instances && self.has_short_list(&snapshot, select);
         let blocks = if lists_blocks { Arc::default() } else { std::mem::take(&mut snapshot.blocks) };
         let reader = SnapshotReader(self, snapshot);
-        let (mut points, mut merged) = reader.points(tenant, &query.points).await?.split();
-        let others = other_series(select);
-        for query in &others {
-            points.extend(merged.add(reader.points(tenant, query).await?));
-        }
+        let (mut points, merged) = timed_points(&reader, tenant, &query.points, usize::MAX).await?.split();
         // Pushes wait for the memory of flushed heads.
         drop(reader);
         points.extend_from_slice(&query.more);
@@ -52,6 +48,7 @@ impl ReadContext {
         let _memory = self.bounds.memory.count(2 * points.iter().map(SeriesPoints::bytes).sum::<usize>());
 
         let mut sum = query.empty_sum(self.bounds.max_bytes);
+        let others = other_series(select);
         let options = sum.fold_options(query.steps.window);
         let services: Vec<&str> = points.iter().map(|series| series.labels.service()).collect();
         for batch in &scan.service_batches(&blocks, &services) {

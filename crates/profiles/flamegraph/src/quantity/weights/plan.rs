@@ -166,8 +166,13 @@ impl Planner<'_> {
 
     /// The times at which the series of a class change their intervals. Of too many, it has evenly spread ones.
     fn changes_of(&self, classes: &Classes, class: usize) -> Vec<i64> {
-        let members = self.series.iter().zip(&classes.of_series).filter(|(_, of)| **of == class);
-        let changes: BTreeSet<i64> = members.flat_map(|((_, series), _)| changes_of_weight(series)).collect();
+        let with_class = || self.series.iter().map(|(_, series)| series).zip(&classes.of_series);
+        let members = || with_class().filter(|(_, of)| **of == class).map(|(series, _)| series);
+        let mut changes: BTreeSet<i64> = members().flat_map(changes_of_weight).collect();
+        // The profiles of an entry belong to one merge.
+        for Entry { times, .. } in members().flat_map(|series| &series.inner) {
+            changes.retain(|time| *time <= times.from_nanos || *time > times.to_nanos);
+        }
         changes.iter().copied().step_by(changes.len().div_ceil(MAX_CHANGES).max(1)).collect()
     }
 
