@@ -250,6 +250,25 @@ async fn a_large_push_yields_between_its_profiles() {
 }
 
 #[tokio::test]
+async fn the_differences_that_alloy_pushes_are_not_subtracted() {
+    let fixture = fixture(100, Limits::default());
+    for time_nanos in [NOW_NANOS - 1, NOW_NANOS] {
+        let mut writer = PprofWriter::new();
+        writer.sample_type("contentions", "count");
+        writer.time_nanos(time_nanos);
+        let frame = writer.frame("main");
+        writer.sample(&[frame], &[5], &[]);
+        let labels = [("__name__", "mutex"), ("service_name", "a"), ("__delta__", "true")];
+        let waits = RawProfile {
+            labels: labels.map(|(name, value)| (name.to_owned(), value.to_owned())).into(),
+            pprof: Bytes::from(writer.finish()),
+            ..profile("a", 0)
+        };
+        assert_eq!(fixture.push(vec![waits]).await.unwrap(), 1);
+    }
+}
+
+#[tokio::test]
 async fn large_profiles_are_decoded_on_another_thread() {
     let fixture =
         fixture(100, Limits { ingestion_burst_size_mb: 100.0, ingestion_rate_mb: 100.0, ..Limits::default() });

@@ -6,7 +6,7 @@
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
 
-use flamestore_formats::RawProfile;
+use flamestore_formats::{Arrival, RawProfile};
 use flamestore_model::TenantId;
 use flamestore_model::labels::names;
 use flamestore_pprof::counters::{Counters, Snapshot};
@@ -62,8 +62,9 @@ impl Default for Snapshots {
     }
 }
 
+/// On `/ingest`, only the server sets the label. On other routes it is the sender's, and Alloy marks differences with it.
 pub(crate) fn is_cumulative(upload: &RawProfile) -> bool {
-    upload.label(names::DELTA) == Some("true")
+    matches!(upload.arrival, Arrival::Ingest { .. }) && upload.label(names::DELTA) == Some("true")
 }
 
 impl Snapshots {
