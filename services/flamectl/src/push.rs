@@ -256,9 +256,11 @@ fn start_nanos(request: &Request, pprof: Option<&Profile>) -> i64 {
     request.start_nanos.or(own).unwrap_or_else(times::now_nanos)
 }
 
-/// Returns whether no other file has a part of its allocations or waits. Datadog's profiler says that in the name of the file.
+/// Returns whether no other file has a part of its allocations or waits. Datadog's profiler and godeltaprof say that only in
+/// the name, as in `delta-mutex.pprof` and `delta_mutex`.
 fn covers_only_its_time(path: &str, args: &Push) -> bool {
-    args.requests.is_some() || path.rsplit('/').next().is_some_and(|name| name.starts_with("delta-"))
+    let name = path.rsplit(['/', '\\']).next().unwrap_or(path);
+    args.requests.is_some() || name.starts_with("delta-") || name.starts_with("delta_")
 }
 
 /// The server marks the CPU time of py-spy as approximate, if it knows the sender.
@@ -286,6 +288,12 @@ fn length_of(name: &str) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_file_that_is_named_as_a_difference_covers_only_its_time() {
+        let paths = ["out/delta-mutex.pprof", "delta_mutex.pb.gz", "delta_1/mutex.pb.gz"];
+        assert_eq!(paths.map(|path| covers_only_its_time(path, &Push::default())), [true, true, false]);
+    }
 
     #[test]
     fn the_advised_command_has_the_file_as_one_argument() {
