@@ -85,8 +85,7 @@ pub(crate) fn read(
     if pprof.is_empty() {
         return Ok(());
     }
-    let mut profile =
-        upload.caps.decode_pprof(pprof).map_err(|fault| fault.at("pprof"))?;
+    let mut profile = upload.caps.decode_pprof(pprof).map_err(|fault| fault.at("pprof"))?;
     // The samples of an SDK can have the labels of Datadog's tracer too.
     if matches!(upload.spy_name, "" | "unknown") && datadog::is_datadog_pprof(&profile) {
         return datadog::read_file(upload, profile, out);
