@@ -1,8 +1,9 @@
 //! Counts the allocations and waits in successive files of a Go process once.
 //!
 //! Each such file counts from the start of its process, and has the label `__delta__=true`. The ingester remembers the counters
-//! of the last one that it has stored, and subtracts them from the next. The first file of a process is stored whole.
+//! of the last one, and subtracts them from the next. The first file of a process is stored whole.
 
+use std::cmp::min_by_key;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
 
@@ -11,8 +12,9 @@ use flamestore_model::TenantId;
 use flamestore_model::labels::names;
 use flamestore_pprof::counters::{Counters, Snapshot};
 use flamestore_pprof::{Location, Profile};
+use parking_lot::Mutex;
 use quick_cache::Weighter;
-use quick_cache::sync::Cache;
+use quick_cache::unsync::Cache;
 
 /// A stack needs 32 bytes.
 const MAX_BYTES: u64 = 32 << 20;
@@ -22,9 +24,9 @@ const ENTRY_BYTES: usize = 256;
 /// Longer names are hashed by their start.
 const HASHED_NAME_BYTES: usize = 256;
 
-/// The counters of the last stored file of each process.
+/// The counters of the last file of each process.
 #[derive(Clone)]
-pub struct Snapshots(Arc<Cache<ProcessKey, Counted, ByBytes>>);
+pub struct Snapshots(Arc<Mutex<Cache<ProcessKey, Counted, ByBytes>>>);
 
 #[derive(Clone, PartialEq, Eq, Hash)]
 struct ProcessKey {
@@ -41,10 +43,12 @@ struct Counted {
     counters: Counters,
 }
 
-/// The newest file of a process, until it is stored.
+/// The newest file of a process. It is forgotten on drop unless it is stored, because the next one has to make up for it.
 pub(crate) struct Newest {
+    snapshots: Snapshots,
     key: ProcessKey,
-    counted: Counted,
+    previous: Option<Counted>,
+    is_stored: bool,
 }
 
 #[derive(Clone)]
@@ -58,7 +62,7 @@ impl Weighter<ProcessKey, Counted> for ByBytes {
 
 impl Default for Snapshots {
     fn default() -> Self {
-        Snapshots(Arc::new(Cache::with_weighter(USUAL_PROCESSES, MAX_BYTES, ByBytes)))
+        Snapshots(Arc::new(Mutex::new(Cache::with_weighter(USUAL_PROCESSES, MAX_BYTES, ByBytes))))
     }
 }
 
@@ -68,7 +72,8 @@ pub(crate) fn is_cumulative(upload: &RawProfile) -> bool {
 }
 
 impl Snapshots {
-    /// Removes from a file what stored files of its process have. Returns `None` if one of those is newer.
+    /// Removes from a file what earlier files of its process have, also those that are not stored yet. Returns `None` if one of
+    /// them is newer.
     pub(crate) fn subtract(
         &self,
         tenant: TenantId,
@@ -80,17 +85,42 @@ impl Snapshots {
         labels.sort_unstable();
         let key = ProcessKey { tenant, series: hash(labels), vdso_address: vdso.map(|vdso| vdso.memory_start) };
         let counted = Counted { time_nanos: profile.time_nanos, counters: Counters::of(&mut Rows(profile)) };
-        let Some(last) = self.0.get(&key) else { return Some(Newest { key, counted }) };
-        let is_late = counted.time_nanos < last.time_nanos && last.counters.continue_from(&counted.counters);
-        if is_late || counted.counters.continue_from(&last.counters) {
+        let mut known = self.0.lock();
+        let previous = known.get(&key).cloned();
+        let is_late = previous
+            .as_ref()
+            .is_some_and(|last| counted.time_nanos < last.time_nanos && last.counters.continue_from(&counted.counters));
+        if !is_late {
+            known.insert(key.clone(), counted.clone());
+        }
+        drop(known);
+        if let Some(last) = &previous
+            && (is_late || counted.counters.continue_from(&last.counters))
+        {
             last.counters.subtract_from(&mut Rows(profile));
         }
-        (!is_late).then_some(Newest { key, counted })
+        (!is_late).then(|| Newest { snapshots: self.clone(), key, previous, is_stored: false })
     }
+}
 
-    /// A refused file must not be remembered, because the next one has to make up for it.
-    pub(crate) fn remember(&self, stored: Newest) {
-        self.0.insert(stored.key, stored.counted);
+impl Newest {
+    pub(crate) fn keep(mut self) {
+        self.is_stored = true;
+    }
+}
+
+impl Drop for Newest {
+    fn drop(&mut self) {
+        if self.is_stored {
+            return;
+        }
+        let mut known = self.snapshots.0.lock();
+        let last_file = known.remove(&self.key).map(|(_, last)| last);
+        // Of several files that are refused together, the first has the counters that are stored.
+        let oldest = self.previous.take().zip(last_file).map(|(a, b)| min_by_key(a, b, |it| it.time_nanos));
+        if let Some(oldest) = oldest {
+            known.insert(self.key.clone(), oldest);
+        }
     }
 }
 
@@ -126,4 +156,35 @@ fn hash(value: impl Hash) -> u64 {
     let mut hasher = DefaultHasher::new();
     value.hash(&mut hasher);
     hasher.finish()
+}
+
+#[cfg(test)]
+mod tests {
+    use flamestore_pprof::decode;
+    use flamestore_pprof::encode::PprofWriter;
+
+    use super::*;
+
+    /// Returns what remains of a file whose only counter equals its time.
+    fn subtract(snapshots: &Snapshots, count: i64) -> (i64, Option<Newest>) {
+        let mut writer = PprofWriter::new();
+        writer.sample_type("contentions", "count");
+        writer.time_nanos(count);
+        let frame = writer.frame("main");
+        writer.sample(&[frame], &[count], &[]);
+        let mut profile = decode(&writer.finish(), 0).unwrap();
+        let newest = snapshots.subtract(TenantId::parse("a").unwrap(), &[], &mut profile);
+        (profile.values[0], newest)
+    }
+
+    #[test]
+    fn files_that_arrive_together_count_once_and_the_next_makes_up_for_refused_ones() {
+        let snapshots = Snapshots::default();
+        let together = [1000, 1200, 1100, 1300].map(|count| subtract(&snapshots, count));
+        assert_eq!(together.each_ref().map(|(rest, _)| *rest), [1000, 200, 0, 100]);
+        together.into_iter().filter_map(|(_, newest)| newest).for_each(Newest::keep);
+
+        drop([1400, 1500].map(|count| subtract(&snapshots, count)));
+        assert_eq!(subtract(&snapshots, 1600).0, 300);
+    }
 }

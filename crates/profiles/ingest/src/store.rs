@@ -79,7 +79,7 @@ impl UploadStore {
         for (at, parts, newest, _reservation) in accepted {
             let Some(stored) = of_parts.by_ref().take(parts).reduce(together) else { continue };
             if let (Ok(_), Some(newest)) = (&stored, newest) {
-                self.snapshots.remember(newest);
+                newest.keep();
             }
             match stored {
                 Ok(Pushed::Stored) => {}
