@@ -163,7 +163,7 @@ pub fn read(request: &IngestRequest<'_>) -> Result<Ingested, Fault> {
         duration_nanos: if params.until.is_empty() { 0 } else { until_nanos.saturating_sub(from_nanos).max(0) },
         requested_period_nanos: params.period_nanos,
         period_nanos: params.period_nanos.unwrap_or(DEFAULT_PERIOD_NANOS),
-        unit: Unit::parse(&params.units),
+        unit: suffix::unit_of(&params.units),
         event: suffix::event_of_units(&params.units),
         spy_name: &params.spy_name,
         is_untyped: params.ignores_suffix,
@@ -428,13 +428,17 @@ impl Upload<'_> {
         self.push_timeless(&stacks, tree_type, labels, assumed, out)
     }
 
-    /// Returns the event in `units`, if the numbers would otherwise be samples. `count` can mean both, so a type or a rate
-    /// makes it samples.
+    /// Returns the event in `units`, if the numbers would otherwise be samples. A type in the name holds, but cycles are a
+    /// measure of `cpu` too. `count` can mean both, so a rate makes it samples.
     fn counted_event(&self, tree_type: TreeType) -> Option<&str> {
         let event = self.event.filter(|_| tree_type.period == self.period_nanos)?;
-        let says_samples = self.named_type().is_some() || self.requested_period_nanos.is_some();
-        let is_plain = ["count", "counts"].iter().any(|word| event.eq_ignore_ascii_case(word));
-        (!(is_plain && says_samples)).then_some(event)
+        let is = |word: &str| event.eq_ignore_ascii_case(word);
+        let has_rate = self.requested_period_nanos.is_some();
+        let is_samples = match self.named_type() {
+            Some(named) => has_rate || !named.is_cpu_time() || !is("cycles"),
+            None => has_rate && (is("count") || is("counts")),
+        };
+        (!is_samples).then_some(event)
     }
 
     /// Adds the numbers unchanged, with the type that `perf script` has for events.
@@ -483,9 +487,9 @@ impl Upload<'_> {
             return Ok(());
         }
         Err(Fault::unprocessable(format!(
-            "the numbers are too large for samples: they would keep {threads} threads busy for {} s. If they are times or \
-             events, name their unit, as in units=nanoseconds or units=cycles (flamectl: --units nanoseconds). If they are \
-             samples, send the right sampleRate, from and until",
+            "the numbers are too large for samples: they would keep {threads} threads busy for {} s. If they are times, \
+             name their unit, as in units=nanoseconds (flamectl: --units nanoseconds). If they are events, send units=cycles \
+             and no type. If they are samples, send the right sampleRate, from and until",
             duration_nanos as f64 / SECOND_NANOS as f64
         )))
     }
@@ -648,6 +652,9 @@ mod tests {
         for (name, units, expected) in [
             ("svc", "nanoseconds", "process_cpu:cpu:nanoseconds:cpu:nanoseconds a 3"),
             ("svc.wall", "us", "wall:wall:nanoseconds:cpu:nanoseconds a 3000"),
+            ("svc.off_cpu", "usec", "off_cpu:off_cpu:nanoseconds:: a 3000"),
+            ("svc.cpu", "mSecs", "process_cpu:cpu:nanoseconds:cpu:nanoseconds a 3000000"),
+            ("svc", "nanos", "process_cpu:cpu:nanoseconds:cpu:nanoseconds a 3"),
             ("svc.lock_duration", "ms", "block:delay:nanoseconds:: a 3000000"),
             ("svc", "kB", "memory:samples:bytes:: a 3072"),
             ("svc.alloc_objects", "bytes", "memory:alloc_objects:count:: a 3"),
@@ -677,9 +684,18 @@ mod tests {
             let expected = (format!("svc perf:events:count:: {body}"), event.map(str::to_owned));
             assert_eq!(stored(query, body), expected, "{query}");
         }
-        for query in ["name=svc.cpu&units=count", "name=svc&units=count&sampleRate=100", "name=svc&units=Samples"] {
+        for query in [
+            "name=svc.cpu&units=count",
+            "name=svc.cpu&units=ticks",
+            "name=svc.cpu&units=ticks&sampleRate=100",
+            "name=svc.cpu&units=cycles&sampleRate=100",
+            "name=svc.wall&units=cycles",
+            "name=svc&units=count&sampleRate=100",
+            "name=svc&units=Samples",
+        ] {
             assert!(stored(query, "a 3").0.ends_with("cpu:nanoseconds a 30000000"), "{query}");
         }
+        assert_eq!(stored("name=svc.off_cpu&units=hz", "a 3").0, "svc off_cpu:off_cpu:nanoseconds:: a 30000000");
         assert_eq!(stored("name=svc.alloc_objects&units=things", "a 3").0, "svc memory:alloc_objects:count:: a 3");
     }
 

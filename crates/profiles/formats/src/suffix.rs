@@ -49,11 +49,21 @@ pub(crate) fn of_units(units: &str) -> &'static str {
     }
 }
 
+/// Reads `units`, which people type. So times have more spellings than in pprof.
+pub(crate) fn unit_of(units: &str) -> Unit {
+    Unit::parse(match units.trim().to_lowercase().trim_end_matches('s') {
+        "nsec" | "nano" | "nanosec" => "ns",
+        "usec" | "\u{b5}sec" | "\u{3bc}sec" | "micro" | "microsec" => "us",
+        "msec" | "milli" | "millisec" => "ms",
+        _ => units,
+    })
+}
+
 /// Returns the event that `units` names, such as `cycles`: any unit that is no time, no size, no samples and no type.
 pub(crate) fn event_of_units(units: &str) -> Option<&str> {
     let units = units.trim();
     let is_samples = ["", "sample", "samples"].iter().any(|word| units.eq_ignore_ascii_case(word));
-    (!is_samples && Unit::parse(units) == Unit::Count && of_units(units) == "cpu").then_some(units)
+    (!is_samples && unit_of(units) == Unit::Count && of_units(units) == "cpu").then_some(units)
 }
 
 /// Counts of cycles, page faults or other events.
