@@ -456,3 +456,15 @@ fn folded_cycles_are_shown_and_compared_as_events() {
         assert!(diff.text().contains("report"), "{diff:?}");
     }
 }
+
+#[test]
+fn files_on_both_sides_of_the_limit_for_samples_need_a_unit() {
+    let desk = Desk::new();
+    desk.write("a.folded", b"main;step 10000000\n");
+    desk.write("b.folded", b"main;step 13000000\n");
+    for command in ["diff", "query"] {
+        desk.run(&[command, "a.folded", "b.folded"]).failed(2, "--units cycles");
+        let ran = desk.run(&[command, "a.folded", "b.folded", "--units=cycles"]);
+        assert!(ran.text().contains("perf:events:count"), "{ran:?}");
+    }
+}

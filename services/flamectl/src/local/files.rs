@@ -53,6 +53,7 @@ pub(crate) fn load(
         let path = readable_twice(name, &server.folder.join(format!("input-{at}")))?;
         files.push(LocalFile::read(name, path, asked_type, options)?.with_requests(requests.get(at).copied()));
     }
+    check_same_unit(&files)?;
     let sides = Vec::from_iter(files.chunks(if layout == Layout::Merged { files.len() } else { 1 }));
     let length_of = |side: &[LocalFile]| side.iter().map(|file| file.duration_ms).fold(0, i64::max) + GAP_MS;
     let length_ms: i64 = sides.iter().map(|side| length_of(side)).sum();
@@ -106,6 +107,18 @@ pub(crate) fn load(
     let of_otlp = loaded.iter_mut().zip(&files).filter(|(_, file)| file.is_otlp());
     extend_apart(of_otlp.map(|(one, _)| &mut one.range).collect())?;
     Ok(loaded)
+}
+
+/// Refuses files without a unit if their sizes make some of them events, and others samples. Either guess can be the wrong one.
+fn check_same_unit(files: &[LocalFile]) -> Result<(), Failure> {
+    let of_events = files.iter().find(|file| file.assumed.events);
+    let of_samples = files.iter().find(|file| file.assumed.clock);
+    let Some((large, small)) = of_events.zip(of_samples) else { return Ok(()) };
+    Err(Failure::usage(format!(
+        "the numbers of {} are too large for samples, and those of {} are not: name the unit of both, as in \
+         --units cycles or --units nanoseconds",
+        large.name, small.name
+    )))
 }
 
 /// Refuses merged files of which a query would show only some.

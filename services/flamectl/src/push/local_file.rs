@@ -5,8 +5,8 @@ use std::io::Read;
 use std::time::Duration;
 
 use clap::Args;
-use flamestore_formats::Format;
 use flamestore_formats::detect::is_gzip;
+use flamestore_formats::{Assumed, Format};
 use flamestore_model::senders::USUAL_DURATION_MS;
 use flamestore_model::time::MILLISECOND_NANOS;
 use indicatif::ProgressBar;
@@ -52,6 +52,7 @@ pub(crate) struct LocalFile {
     /// The sample type that a pprof asks to be shown first.
     pub(crate) default_sample_type: String,
     pub(crate) binaries: BTreeSet<UnnamedBinary>,
+    pub(crate) assumed: Assumed,
     /// Whether `pprof -diff_base` has written it.
     is_difference: bool,
     is_incomplete: bool,
@@ -91,6 +92,7 @@ impl LocalFile {
             duration_ms: 0,
             default_sample_type: String::new(),
             binaries: BTreeSet::new(),
+            assumed: Assumed::default(),
             is_difference: false,
             is_incomplete: false,
         };
@@ -108,6 +110,7 @@ impl LocalFile {
             Converted::of_file(&request, bytes.into())
         };
         let converted = converted.map_err(|failure| failure.at(name))?;
+        file.assumed = converted.assumed;
         for profile in converted.profiles.values() {
             file.duration_ms = file.duration_ms.max(profile.duration_nanos / MILLISECOND_NANOS);
             profile.str(profile.default_sample_type).clone_into(&mut file.default_sample_type);
