@@ -7,6 +7,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 
+use flamestore_pprof::Mapping;
 use flamestore_pprof::encode::{PprofWriter, encode_profile};
 use flamestore_tests::programs::{binary, built, isolated};
 use flamestore_tests::run::signal;
@@ -467,4 +468,41 @@ fn files_on_both_sides_of_the_limit_for_samples_need_a_unit() {
         let ran = desk.run(&[command, "a.folded", "b.folded", "--units=cycles"]);
         assert!(ran.text().contains("perf:events:count"), "{ran:?}");
     }
+}
+
+/// Returns a heap of a Go process that allocates 2,000 bytes each minute, and keeps half of them.
+fn go_heap(vdso_address: u64, minute: i64) -> Vec<u8> {
+    let mut out = PprofWriter::new();
+    out.sample_type("alloc_space", "bytes");
+    out.sample_type("inuse_space", "bytes");
+    out.period("space", "bytes", 1);
+    out.time_nanos(LONG_AGO + minute * 60 * SECOND);
+    let [name, file, vdso] = ["main.hold", "main.go", "[vdso]"].map(|text| out.string(text));
+    let mapping = Mapping {
+        memory_start: vdso_address,
+        memory_limit: vdso_address + 0x1000,
+        file_offset: 0,
+        filename: Default::default(),
+        build_id: Default::default(),
+        flags: 0,
+    };
+    out.mapping(&mapping, vdso, 0);
+    let function = out.function(name, name, file, 1);
+    let location = out.location(0, 0, &[(function, 2)], false);
+    out.sample(&[location], &[2000 * minute, 1000 * minute], &[]);
+    out.finish()
+}
+
+#[test]
+fn successive_heaps_of_a_go_process_count_once_and_processes_add_up() {
+    let desk = Desk::new();
+    for minute in 1..=3 {
+        desk.write(&format!("a{minute}.pb"), &go_heap(0x7000, minute));
+    }
+    desk.write("b.pb", &go_heap(0x9000, 4));
+    let query = |profile_type: &str| {
+        desk.run(&["query", "./a3.pb", "./b.pb", "./a1.pb", "./a2.pb", "--type", profile_type, "-o", "json"]).json()
+    };
+    assert_eq!(query("alloc_space")["total"], 6000 + 8000);
+    assert_eq!(query("inuse_space")["quantity"]["mean"].as_f64().map(f64::round), Some(2000.0 + 4000.0));
 }

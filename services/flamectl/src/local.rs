@@ -1,6 +1,7 @@
 //! Answers a command about files. A [private server](PrivateServer) gets them, so no analysis exists twice. See ADR 42.
 
 mod files;
+mod processes;
 mod server;
 
 use std::path::Path;

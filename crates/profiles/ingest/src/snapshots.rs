@@ -10,8 +10,8 @@ use std::sync::Arc;
 use flamestore_formats::{Arrival, RawProfile};
 use flamestore_model::TenantId;
 use flamestore_model::labels::names;
-use flamestore_pprof::counters::{Counters, Snapshot};
-use flamestore_pprof::{Location, Profile};
+use flamestore_pprof::Profile;
+use flamestore_pprof::counters::{Counters, vdso_address};
 use parking_lot::Mutex;
 use quick_cache::Weighter;
 use quick_cache::unsync::Cache;
@@ -21,8 +21,6 @@ const MAX_BYTES: u64 = 32 << 20;
 const USUAL_PROCESSES: usize = 64;
 /// The memory of an entry without its counters.
 const ENTRY_BYTES: usize = 256;
-/// Longer names are hashed by their start.
-const HASHED_NAME_BYTES: usize = 256;
 
 /// The counters of the last file of each process.
 #[derive(Clone)]
@@ -33,7 +31,6 @@ struct ProcessKey {
     tenant: TenantId,
     /// The hash of the labels.
     series: u64,
-    /// Linux maps its vDSO at a random address, which tells processes with equal labels apart.
     vdso_address: Option<u64>,
 }
 
@@ -80,11 +77,10 @@ impl Snapshots {
         labels: &[(String, String)],
         profile: &mut Profile,
     ) -> Option<Newest> {
-        let vdso = profile.mappings.iter().find(|mapping| profile.bytes_of(mapping.filename) == b"[vdso]");
         let mut labels = Vec::from_iter(labels);
         labels.sort_unstable();
-        let key = ProcessKey { tenant, series: hash(labels), vdso_address: vdso.map(|vdso| vdso.memory_start) };
-        let counted = Counted { time_nanos: profile.time_nanos, counters: Counters::of(&mut Rows(profile)) };
+        let key = ProcessKey { tenant, series: hash(labels), vdso_address: vdso_address(profile) };
+        let counted = Counted { time_nanos: profile.time_nanos, counters: Counters::of(profile) };
         let mut known = self.0.lock();
         let previous = known.get(&key).cloned();
         let is_late = previous
@@ -97,7 +93,7 @@ impl Snapshots {
         if let Some(last) = &previous
             && (is_late || counted.counters.continue_from(&last.counters))
         {
-            last.counters.subtract_from(&mut Rows(profile));
+            last.counters.subtract_from(profile);
         }
         (!is_late).then(|| Newest { snapshots: self.clone(), key, previous, is_stored: false })
     }
@@ -122,34 +118,6 @@ impl Drop for Newest {
             known.insert(self.key.clone(), oldest);
         }
     }
-}
-
-struct Rows<'a>(&'a mut Profile);
-
-impl Snapshot for Rows<'_> {
-    fn sample_types(&self) -> impl Iterator<Item = &str> {
-        self.0.sample_types.iter().map(|column| self.0.str(column.kind))
-    }
-
-    fn rows_mut(&mut self) -> Vec<(u64, &mut [i64])> {
-        let profile = &mut *self.0;
-        let locations = Vec::from_iter(profile.locations.iter().map(|location| hash_location(profile, location)));
-        let rows = Vec::from_iter(profile.samples.iter().map(|sample| {
-            hash(Vec::from_iter(profile.locations_of(sample).iter().map(|at| locations.get(*at as usize))))
-        }));
-        rows.into_iter().zip(profile.values.chunks_exact_mut(profile.sample_types.len().max(1))).collect()
-    }
-}
-
-fn hash_location(profile: &Profile, location: &Location) -> u64 {
-    let lines = profile.lines.get(location.first_line as usize..location.end_line as usize).unwrap_or_default();
-    if lines.is_empty() {
-        return location.address;
-    }
-    hash(Vec::from_iter(lines.iter().map(|line| {
-        let name = profile.functions.get(line.function as usize).map(|function| profile.bytes_of(function.name));
-        (name.map(|name| &name[..name.len().min(HASHED_NAME_BYTES)]), line.line)
-    })))
 }
 
 fn hash(value: impl Hash) -> u64 {

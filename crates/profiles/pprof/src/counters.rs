@@ -1,8 +1,12 @@
 //! The values that Go counts from the start of a process, by the hashes of their stacks.
 
+mod of_pprof;
+
 use std::collections::HashMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
+
+pub use of_pprof::vdso_address;
 
 /// Go never forgets a stack, but it can describe one differently. So a process is new only if a total has fallen, or more than
 /// one of this many values.

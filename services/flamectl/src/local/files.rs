@@ -9,6 +9,7 @@ use flamestore_model::time::{MILLISECOND_NANOS, MINUTE_MS};
 use flamestore_proto::types::v1::{GetProfileStatsRequest, GetProfileStatsResponse};
 
 use super::PrivateServer;
+use super::processes::{Placed, place};
 use crate::client::Client;
 use crate::columns::plain;
 use crate::failure::Failure;
@@ -23,7 +24,7 @@ const GAP_MS: i64 = 1000;
 pub(crate) enum Layout {
     /// They are the two sides of a comparison.
     Sides,
-    /// They are of processes or threads that ran at the same time, and add up.
+    /// They are of processes or threads that ran at the same time, and add up. Successive files of a Go process count once.
     Merged,
 }
 
@@ -55,7 +56,8 @@ pub(crate) fn load(
     }
     check_same_unit(&files)?;
     let sides = Vec::from_iter(files.chunks(if layout == Layout::Merged { files.len() } else { 1 }));
-    let length_of = |side: &[LocalFile]| side.iter().map(|file| file.duration_ms).fold(0, i64::max) + GAP_MS;
+    let length_of =
+        |side: &[LocalFile]| place(side).iter().map(|it| it.offset_ms + it.file.duration_ms).fold(0, i64::max) + GAP_MS;
     let length_ms: i64 = sides.iter().map(|side| length_of(side)).sum();
     let now_ms = times::now_nanos() / MILLISECOND_NANOS;
     let range = MillisRange { from_ms: now_ms - 3 * length_ms, until_ms: now_ms };
@@ -68,10 +70,11 @@ pub(crate) fn load(
         if side.len() > 1 && side.iter().any(LocalFile::is_otlp) {
             return Err(Failure::usage("an OTLP file has its own times, and cannot be merged: push the files instead"));
         }
-        for (number, file) in side.iter().enumerate() {
+        let placed = place(side);
+        for Placed { file, labels: own_labels, offset_ms } in &placed {
             let mut labels = Vec::from_iter(version.map(|side| ("version".to_owned(), side.to_owned())));
-            labels.extend((side.len() > 1).then(|| file_label(number, file)));
-            for note in file.push(&client, &service, labels, start_ms)? {
+            labels.extend_from_slice(own_labels);
+            for note in file.push(&client, &service, labels, start_ms + offset_ms)? {
                 note!("flamectl: {}", plain(&note));
             }
             debuginfo::upload_local(&client, &file.binaries);
@@ -90,7 +93,7 @@ pub(crate) fn load(
             None => profile_type::of_file(&client, &file.default_sample_type, &selector, range)?,
         };
         if side.len() > 1 {
-            check_same_type(&client, &service, side, profile_type.as_deref(), range)?;
+            check_same_type(&client, &service, &placed, profile_type.as_deref(), range)?;
         }
         let name = match side.len() {
             1 => file.name.clone(),
@@ -125,7 +128,7 @@ fn check_same_unit(files: &[LocalFile]) -> Result<(), Failure> {
 fn check_same_type(
     client: &Client,
     service: &str,
-    files: &[LocalFile],
+    files: &[Placed<'_>],
     word: Option<&str>,
     range: MillisRange,
 ) -> Result<(), Failure> {
@@ -133,18 +136,13 @@ fn check_same_type(
         profile_type::shown(client, word, &links::selector(service, labels).to_string(), range)
     };
     let Some(of_all) = shown(&[])? else { return Ok(()) };
-    for (number, file) in files.iter().enumerate() {
-        if !shown(&[file_label(number, file)])?.is_some_and(|own| own.is_comparable_with(&of_all)) {
+    for Placed { file, labels, .. } in files {
+        if !shown(labels.as_slice())?.is_some_and(|own| own.is_comparable_with(&of_all)) {
             let lacking = &of_all.sample_type;
             return Err(Failure::usage(format!("{} has no {lacking}, so the files cannot be added up", file.name)));
         }
     }
     Ok(())
-}
-
-/// Tells merged files apart. Otherwise, equal ones would count as one and its retry.
-fn file_label(number: usize, file: &LocalFile) -> (String, String) {
-    ("file".to_owned(), format!("{}: {}", number + 1, file.base_name()))
 }
 
 /// Returns the path of a file. A pipe is first copied to `copy`.

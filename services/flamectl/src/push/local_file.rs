@@ -9,6 +9,7 @@ use flamestore_formats::detect::is_gzip;
 use flamestore_formats::{Assumed, Format};
 use flamestore_model::senders::USUAL_DURATION_MS;
 use flamestore_model::time::MILLISECOND_NANOS;
+use flamestore_pprof::counters::{Counters, vdso_address};
 use indicatif::ProgressBar;
 
 use super::convert::Converted;
@@ -53,9 +54,17 @@ pub(crate) struct LocalFile {
     pub(crate) default_sample_type: String,
     pub(crate) binaries: BTreeSet<UnnamedBinary>,
     pub(crate) assumed: Assumed,
+    since_start: Option<SinceStart>,
     /// Whether `pprof -diff_base` has written it.
     is_difference: bool,
     is_incomplete: bool,
+}
+
+/// What a Go process had counted when it wrote a file.
+struct SinceStart {
+    time_nanos: i64,
+    vdso_address: Option<u64>,
+    counters: Counters,
 }
 
 impl LocalFile {
@@ -93,6 +102,7 @@ impl LocalFile {
             default_sample_type: String::new(),
             binaries: BTreeSet::new(),
             assumed: Assumed::default(),
+            since_start: None,
             is_difference: false,
             is_incomplete: false,
         };
@@ -111,12 +121,17 @@ impl LocalFile {
         };
         let converted = converted.map_err(|failure| failure.at(name))?;
         file.assumed = converted.assumed;
-        for profile in converted.profiles.values() {
+        for mut profile in converted.profiles.into_values() {
             file.duration_ms = file.duration_ms.max(profile.duration_nanos / MILLISECOND_NANOS);
             profile.str(profile.default_sample_type).clone_into(&mut file.default_sample_type);
-            file.binaries.extend(unnamed_binaries(profile));
+            file.binaries.extend(unnamed_binaries(&profile));
             file.is_difference |= profile.labels.iter().any(|label| profile.str(label.key) == DIFF_BASE_LABEL);
             file.is_incomplete |= profile.text.windows(INCOMPLETE.len()).any(|text| text == INCOMPLETE);
+            file.since_start = file.assumed.cumulative.then(|| SinceStart {
+                time_nanos: profile.time_nanos,
+                vdso_address: vdso_address(&profile),
+                counters: Counters::of(&mut profile),
+            });
         }
         if file.duration_ms == 0 {
             file.duration_ms = USUAL_DURATION_MS;
@@ -127,6 +142,20 @@ impl LocalFile {
     /// Such a file has its own services, labels and times.
     pub(crate) fn is_otlp(&self) -> bool {
         matches!(self.format, Format::Otlp | Format::OtlpJson)
+    }
+
+    /// Returns the time of a file that counts from the start of its process.
+    pub(crate) fn counted_until_nanos(&self) -> Option<i64> {
+        self.since_start.as_ref().map(|counted| counted.time_nanos)
+    }
+
+    /// Returns whether it is a later file of the same Go process, from which the server would subtract the other.
+    pub(crate) fn continues(&self, other: &LocalFile) -> bool {
+        self.since_start.as_ref().zip(other.since_start.as_ref()).is_some_and(|(own, earlier)| {
+            own.time_nanos > earlier.time_nanos
+                && own.vdso_address == earlier.vdso_address
+                && own.counters.continue_from(&earlier.counters)
+        })
     }
 
     pub(crate) fn base_name(&self) -> &str {
