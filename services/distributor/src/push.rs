@@ -19,7 +19,7 @@ use crate::metrics::DistributorMetrics;
 use crate::namespaces::{Destination, NamespaceTenants};
 use crate::observe::ProfileObserver;
 use crate::receipt::PushReceipt;
-use crate::refusals::{Cause, Refusal, Refusals, repeats_smaller, service_of, time_of};
+use crate::refusals::{Cause, Refusal, Refusals, flamectl_repeats, service_of, time_of};
 use crate::ring::IngesterRing;
 
 /// A client is asked to repeat a partly stored push if a rate limit admits the rest within this time. Its queue waits meanwhile.
@@ -301,7 +301,7 @@ enum Sender<'a> {
 impl Sender<'_> {
     fn repeats(self, fault: &Fault) -> bool {
         match self {
-            Sender::Client(trace) => repeats_smaller(&trace.facts(), fault),
+            Sender::Client(trace) => flamectl_repeats(&trace.facts(), fault),
             Sender::Own { repeats } => repeats(fault),
         }
     }

@@ -15,7 +15,7 @@ use flamestore_ingest::annotations;
 use flamestore_ingest::labels::MAX_CLIENT_LABELS;
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::time::SECOND_NANOS;
-use flamestore_model::{Annotation, Fault, FaultId, TenantId, TimeRange, time_text};
+use flamestore_model::{Annotation, Fault, FaultId, Kind, TenantId, TimeRange, time_text};
 use flamestore_report::targets::RefusalRow;
 use flamestore_rpc::{FoundProfiles, PushFacts, PushObserver};
 
@@ -121,7 +121,7 @@ impl PushObserver for Refusals {
             cause: Cause::Refused(fault),
             profiles: 1,
             time: stated_time(&params, self.clock.now_nanos()),
-            is_repeated: repeats_smaller(push, fault),
+            is_repeated: flamectl_repeats(push, fault),
         };
         if push.profiles.is_empty() {
             return self.add_undecoded(Refusal { service: service_of(&params.likely_labels()), ..whole }, push.bytes);
@@ -140,11 +140,14 @@ pub(crate) fn service_of(labels: &[(String, String)]) -> &str {
     value(SERVICE_NAME).or_else(|| value("service.name")).unwrap_or("")
 }
 
-/// `flamectl` sends a file again in smaller parts if it is too large, and otherwise fails in front of its user.
-pub(crate) fn repeats_smaller(push: &PushFacts, fault: &Fault) -> bool {
+/// `flamectl` sends a file again, in smaller parts or after a pause, and otherwise fails in front of its user.
+pub(crate) fn flamectl_repeats(push: &PushFacts, fault: &Fault) -> bool {
     use FaultId::{BodyTooLarge, ProfileTooLarge, TooManySamples, UnfoldsTooLarge};
     let is_flamectl = push.user_agent.as_ref().is_some_and(|agent| agent.as_bytes().starts_with(b"flamectl/"));
-    is_flamectl && matches!(fault.id, BodyTooLarge | ProfileTooLarge | TooManySamples | UnfoldsTooLarge)
+    let is_too_large = matches!(fault.id, BodyTooLarge | ProfileTooLarge | TooManySamples | UnfoldsTooLarge);
+    let is_busy = fault.id == FaultId::RateLimited || fault.kind == Kind::Unavailable;
+    // Only files have a key. A recorder gives up the oldest profiles of a full backlog.
+    is_flamectl && (is_too_large || (is_busy && push.has_idempotency_key))
 }
 
 fn stated_time(params: &IngestParams, now_nanos: i64) -> Option<TimeRange> {

@@ -21,6 +21,7 @@ pub trait PushObserver: Send + Sync + 'static {
 pub struct PushFacts {
     pub uri: Uri,
     pub user_agent: Option<HeaderValue>,
+    pub has_idempotency_key: bool,
     /// The size of the body. 0 if it is unknown.
     pub bytes: usize,
     /// It is set only after the credential has passed.
@@ -65,6 +66,7 @@ impl<'a> PushWatch<'a> {
         let facts = PushFacts {
             uri: request.uri().clone(),
             user_agent: request.headers().get(USER_AGENT).cloned(),
+            has_idempotency_key: request.headers().contains_key("idempotency-key"),
             bytes: declared_size(request.headers()).unwrap_or(0),
             ..PushFacts::default()
         };

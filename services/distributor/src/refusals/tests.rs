@@ -17,7 +17,7 @@ use flamestore_remote::{IngesterHandler, LocalRoles, Peers, TcpNetwork, Timeouts
 use flamestore_ring::{Cluster, Member, MemberState, Role, StaticGossip};
 use flamestore_rpc::{Access, ProcessService, Router, RpcRoutes, Tenancy};
 use flamestore_telemetry::Metrics;
-use http::Request;
+use http::{HeaderValue, Request};
 use prost::Message;
 
 use super::*;
@@ -219,4 +219,22 @@ async fn a_push_that_times_out_or_that_its_sender_gives_up_is_listed_with_its_se
     }
     assert_eq!(fixture.listed("waits"), once_each(&pushes, FaultId::TimedOut));
     assert_eq!(fixture.listed("leaves"), once_each(&pushes, FaultId::Cancelled));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_file_that_flamectl_sends_again_is_listed_and_gives_no_caveat() {
+    let (fixture, pushes) = (Fixture::new(), Push::of_each_protocol());
+    for id in [FaultId::RateLimited, FaultId::Overloaded] {
+        let tenant = TenantId::parse(id.as_str()).unwrap();
+        for has_key in [true, false] {
+            let mut request = pushes[0].request(id.as_str());
+            request.headers_mut().insert("user-agent", HeaderValue::from_static("flamectl/1"));
+            if has_key {
+                request.headers_mut().insert("idempotency-key", HeaderValue::from_static("1"));
+            }
+            fixture.service.answer(request).await;
+            assert_eq!(fixture.listed(id.as_str()).len(), 1);
+            assert_eq!(fixture.refusals.annotation(&tenant, pushes[0].service).is_none(), has_key);
+        }
+    }
 }
