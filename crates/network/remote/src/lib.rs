@@ -6,6 +6,7 @@
 pub mod answer;
 mod client;
 mod failover;
+mod fair_table;
 pub mod fault;
 mod local;
 mod lookup;
@@ -24,6 +25,7 @@ mod upload;
 
 pub use client::Timeouts;
 pub use failover::{Failover, SignsOfLife};
+pub use fair_table::FairTable;
 pub use local::{
     CompactorHandler, DistributorHandler, HandlerSlot, IngesterHandler, LocalRoles, RateHandler, RequestHandler,
     SessionHandler, StoreGatewayHandler,

@@ -5,12 +5,11 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
-use std::convert::Infallible;
-use std::sync::Arc;
 
 use flamestore_model::{TenantId, TimeRange};
-use parking_lot::Mutex;
-use quick_cache::sync::Cache;
+use parking_lot::RwLock;
+
+use crate::fair_table::FairTable;
 
 const MAX_SERVICES: usize = 16_384;
 /// The oldest range of a service gives way to a further one.
@@ -27,20 +26,20 @@ pub struct RefusedTime {
 }
 
 /// Sorted, and without overlaps.
-type Ranges = Arc<Mutex<Vec<TimeRange>>>;
+type Ranges = Vec<TimeRange>;
 
-pub struct RefusedTimes(Cache<(TenantId, String), Ranges>);
+pub struct RefusedTimes(RwLock<FairTable<TenantId, String, Ranges>>);
 
 impl Default for RefusedTimes {
     fn default() -> Self {
-        RefusedTimes(Cache::new(MAX_SERVICES))
+        RefusedTimes(RwLock::new(FairTable::new(MAX_SERVICES)))
     }
 }
 
 impl RefusedTimes {
     pub fn add(&self, RefusedTime { tenant, service, mut range }: RefusedTime) {
-        let Ok(ranges) = self.0.get_or_insert_with(&(tenant, service), || Ok::<_, Infallible>(Ranges::default()));
-        let mut ranges = ranges.lock();
+        let mut table = self.0.write();
+        let ranges = table.entry(tenant, service);
         ranges.retain(|known| {
             let is_joined = known.overlaps(range);
             if is_joined {
@@ -57,15 +56,16 @@ impl RefusedTimes {
     }
 
     pub fn of_service(&self, tenant: &TenantId, service: &str) -> Vec<TimeRange> {
-        self.0.get(&(tenant.clone(), service.to_owned())).map(|ranges| ranges.lock().clone()).unwrap_or_default()
+        self.0.read().get(tenant, service).cloned().unwrap_or_default()
     }
 
     /// Returns the ranges of the services that were refused last.
     pub fn of_tenant(&self, tenant: &TenantId) -> BTreeMap<String, Vec<TimeRange>> {
-        let own = self.0.iter().filter(|((owner, _), _)| owner == tenant);
-        let mut services = Vec::from_iter(own.map(|((_, service), ranges)| (service, ranges.lock().clone())));
+        let table = self.0.read();
+        let mut services = table.of_tenant(tenant);
         services.sort_by_key(|(_, ranges)| Reverse(ranges.last().map(|range| range.to_nanos)));
-        services.into_iter().take(MAX_SERVICES_IN_QUERY).collect()
+        services.truncate(MAX_SERVICES_IN_QUERY);
+        services.into_iter().map(|(service, ranges)| (service.clone(), ranges.clone())).collect()
     }
 }
 

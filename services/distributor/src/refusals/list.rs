@@ -1,12 +1,11 @@
 //! Keeps a row for each service and reason, and logs it once.
 
-use std::convert::Infallible;
 use std::sync::Arc;
 
 use flamestore_clock::Clock;
+use flamestore_remote::FairTable;
 use flamestore_report::targets::RefusalRow;
 use parking_lot::Mutex;
-use quick_cache::sync::Cache;
 
 use super::{Cause, cut};
 
@@ -25,9 +24,11 @@ pub(super) struct RefusalList {
     without_tenant: Table,
 }
 
+/// By tenant, and by service and reason.
+type Rows = FairTable<String, (String, &'static str), Entry>;
+
 struct Table {
-    /// By tenant, service and reason. The cache prefers to keep the rows that recur.
-    rows: Cache<(String, String, &'static str), Arc<Mutex<Entry>>>,
+    rows: Mutex<Rows>,
     log: Mutex<LoggedLines>,
 }
 
@@ -48,7 +49,7 @@ struct LoggedLines {
 
 impl Table {
     fn new(max_rows: usize) -> Self {
-        Table { rows: Cache::new(max_rows), log: Mutex::default() }
+        Table { rows: Mutex::new(FairTable::new(max_rows)), log: Mutex::default() }
     }
 
     fn may_log(&self, now_ms: i64) -> bool {
@@ -69,9 +70,8 @@ impl RefusalList {
 
     pub(super) fn add(&self, tenant: &str, service: &str, cause: Cause<'_>, profiles: u64) {
         let table = if tenant.is_empty() { &self.without_tenant } else { &self.of_tenants };
-        let key = (tenant.to_owned(), service.to_owned(), cause.reason());
-        let Ok(entry) = table.rows.get_or_insert_with(&key, || Ok::<_, Infallible>(Arc::default()));
-        let mut entry = entry.lock();
+        let mut rows = table.rows.lock();
+        let entry = rows.entry(tenant.to_owned(), (service.to_owned(), cause.reason()));
         let now_ms = self.clock.now_millis();
         if now_ms - entry.last_ms > KEEP_MS {
             *entry = Entry::default();
@@ -82,20 +82,20 @@ impl RefusalList {
         entry.last_ms = now_ms;
         if !entry.is_logged && table.may_log(now_ms) {
             entry.is_logged = true;
-            log(tenant, service, cause, &entry);
+            log(tenant, service, cause, entry);
         }
     }
 
     pub(super) fn rows(&self) -> Vec<RefusalRow> {
         let now_ms = self.clock.now_millis();
         let mut rows = Vec::new();
-        for ((tenant, service, reason), entry) in self.of_tenants.rows.iter().chain(self.without_tenant.rows.iter()) {
-            let entry = entry.lock();
+        let (of_tenants, without_tenant) = (self.of_tenants.rows.lock(), self.without_tenant.rows.lock());
+        for (tenant, (service, reason), entry) in of_tenants.all().into_iter().chain(without_tenant.all()) {
             if now_ms - entry.last_ms <= KEEP_MS {
                 rows.push(RefusalRow {
-                    tenant,
-                    service,
-                    reason: reason.to_owned(),
+                    tenant: tenant.clone(),
+                    service: service.clone(),
+                    reason: (*reason).to_owned(),
                     message: entry.message.clone(),
                     remedy: entry.remedy.clone(),
                     profiles: entry.profiles,
@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn a_flood_of_names_is_bounded_and_strangers_displace_no_row_of_a_tenant() {
+    fn a_flood_of_names_is_bounded_and_displaces_no_row_of_another_tenant() {
         let list = RefusalList::new(ManualClock::at_nanos(0));
         let fault = Fault::invalid("ü".repeat(1000));
         let flood = |tenant| (0..10_000).for_each(|n| list.add(tenant, &n.to_string(), Cause::Refused(&fault), 1));
@@ -160,7 +160,10 @@ mod tests {
         flood("");
         assert!(list.rows().iter().any(|row| row.service == "shop"));
         flood("b");
+        list.add("a", "cart", Cause::Refused(&fault), 1);
+        flood("c");
         let rows = list.rows();
+        assert_eq!(rows.iter().filter(|row| row.tenant == "a").count(), 2);
         assert!(rows.len() <= MAX_ROWS + MAX_ROWS_WITHOUT_TENANT, "{}", rows.len());
         assert!(rows.iter().all(|row| row.message.len() == MAX_MESSAGE_BYTES));
         assert!(!list.of_tenants.may_log(0) && list.of_tenants.may_log(60_000));

@@ -2,12 +2,12 @@
 //!
 //! No push or query waits for that. A lost message is made up for by the next refusal of the service.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use flamestore_model::{TenantId, TimeRange};
-use flamestore_remote::{Peers, RefusedTime};
+use flamestore_remote::{FairTable, Peers, RefusedTime};
 use flamestore_ring::{Cluster, Member, Role};
 use flamestore_tasks::Periodic;
 use futures::future::join_all;
@@ -22,20 +22,17 @@ const MAX_UNSENT_SERVICES: usize = 1024;
 pub(crate) struct SpreadTimes {
     cluster: Arc<Cluster>,
     peers: Arc<Peers>,
-    unsent: Mutex<BTreeSet<(TenantId, String)>>,
+    unsent: Mutex<FairTable<TenantId, String, ()>>,
 }
 
 impl SpreadTimes {
     pub(super) fn new(cluster: Arc<Cluster>, peers: Arc<Peers>) -> Self {
-        SpreadTimes { cluster, peers, unsent: Mutex::default() }
+        SpreadTimes { cluster, peers, unsent: Mutex::new(FairTable::new(MAX_UNSENT_SERVICES)) }
     }
 
     pub(super) fn add(&self, tenant: &TenantId, service: &str, range: TimeRange) {
         self.peers.local.refused_times.add(RefusedTime { tenant: tenant.clone(), service: service.to_owned(), range });
-        let mut unsent = self.unsent.lock();
-        if unsent.len() < MAX_UNSENT_SERVICES {
-            unsent.insert((tenant.clone(), service.to_owned()));
-        }
+        self.unsent.lock().entry(tenant.clone(), service.to_owned());
     }
 
     /// Returns the latest time of a service, at any distributor.
@@ -49,10 +46,10 @@ impl SpreadTimes {
     }
 
     async fn send(&self) {
-        let unsent = std::mem::take(&mut *self.unsent.lock());
+        let unsent = std::mem::replace(&mut *self.unsent.lock(), FairTable::new(MAX_UNSENT_SERVICES));
         let mut times = Vec::new();
-        for (tenant, service) in unsent {
-            for range in self.peers.local.refused_times.of_service(&tenant, &service) {
+        for (tenant, service, ()) in unsent.all() {
+            for range in self.peers.local.refused_times.of_service(tenant, service) {
                 times.push(RefusedTime { tenant: tenant.clone(), service: service.clone(), range });
             }
         }
