@@ -333,6 +333,17 @@ fn a_spike_of_the_counts_turns_no_gate_around() {
 }
 
 #[test]
+fn an_endpoint_that_lacks_its_counts_for_a_while_hides_no_regression() {
+    let scene = Scene::new(&[]);
+    scene.profiles("shop", "version=1", OLD, USUAL);
+    scene.counts("shop", "version=1", OLD.start..170, USUAL);
+    scene.counts("shop", "version=1", 170..192, Shop { requests: [0.0, 20.0], ..USUAL });
+    scene.counts("shop", "version=1", 192..OLD.end, USUAL);
+    scene.version("shop", 2, NEW, ALL_SLOWER);
+    ends_with(&scene.diff("shop"), 1, &["requests 0 %; cost of each +50 %", "minutes are left out"]);
+}
+
+#[test]
 fn counts_of_two_kinds_of_source_do_not_add_up() {
     let scene = Scene::new(&[]);
     for (service, scope) in [("datadog", "com.datadoghq/go"), ("load-test", "flamectl/record")] {

@@ -38,17 +38,20 @@ pub(super) fn wrong_steps(requests: &Quantities, costs: &Quantities) -> BTreeSet
     for cost in costs.groups.iter().filter(|group| group.summary.share >= MIN_COST_SHARE) {
         let counted =
             requests.groups.iter().find(|group| group.labels == cost.labels && super::endpoint_of(group).is_some());
-        endpoints.extend(counted.map(|counted| steps_of(counted, cost)));
+        endpoints.extend(counted.map(|counted| steps_of(&requests.total, counted, cost)));
     }
-    outliers_of_service(steps_of(&requests.total, &costs.total), &endpoints)
+    outliers_of_service(steps_of(&requests.total, &requests.total, &costs.total), &endpoints)
 }
 
-fn steps_of(requests: &QuantitySeries, costs: &QuantitySeries) -> Steps {
+/// Returns the steps that have a cost, and counts of any endpoint. Requests that such a step lacks are 0.
+fn steps_of(all_requests: &QuantitySeries, requests: &QuantitySeries, costs: &QuantitySeries) -> Steps {
+    let numbers = BTreeMap::from_iter(requests.points.iter().map(|point| (point.time_ms, point.value * point.seconds)));
     let costs = BTreeMap::from_iter(costs.points.iter().map(|point| (point.time_ms, point.value)));
     let step = |point: &QuantityPoint| {
-        Some((point.time_ms, Step { requests: point.value, cost: *costs.get(&point.time_ms)?, seconds: point.seconds }))
+        let requests = numbers.get(&point.time_ms).map_or(0.0, |number| number / point.seconds);
+        Some((point.time_ms, Step { requests, cost: *costs.get(&point.time_ms)?, seconds: point.seconds }))
     };
-    requests.points.iter().filter_map(step).collect()
+    all_requests.points.iter().filter_map(step).collect()
 }
 
 /// A burst of a cheap endpoint hardly changes the total cost. So the total is judged with the usual requests of the endpoints
@@ -83,7 +86,7 @@ fn outliers(steps: &Steps) -> Vec<i64> {
             of_requests.abs() > MIN_FACTOR.ln() && (step.requests - usual_requests).abs() > MIN_SIGMAS * sigma;
         has_moved && deviation(step) > max_deviation && of_cost / of_requests < MIN_FOLLOWED
     };
-    busy().filter(|(_, step)| is_wrong(step)).map(|(time_ms, _)| *time_ms).collect()
+    steps.iter().filter(|(_, step)| step.cost > 0.0 && is_wrong(step)).map(|(time_ms, _)| *time_ms).collect()
 }
 
 /// Takes the lower of two middle values, because a spike does more harm than a dip.
@@ -113,6 +116,8 @@ mod tests {
             ("a spike", minutes(10.0, 2, 28.0, 1.0), 2),
             ("a spike in half of the time", minutes(10.0, 10, 28.0, 1.0), 10),
             ("a missing node", minutes(100.0, 5, 0.67, 1.0), 5),
+            ("counts of 0", minutes(10.0, 9, 0.0, 1.0), 9),
+            ("no rare request", minutes(0.05, 9, 0.0, 1.0), 0),
             ("a real peak", minutes(10.0, 2, 28.0, 15.0), 0),
             ("a night with background work", minutes(10.0, 6, 0.1, 0.4), 0),
             ("a warm-up", minutes(10.0, 2, 1.0, 5.0), 0),
@@ -120,6 +125,23 @@ mod tests {
         ] {
             assert_eq!(outliers(&steps), Vec::from_iter(0..wrong), "{case}");
         }
+    }
+
+    #[test]
+    fn an_endpoint_without_a_point_has_no_requests() {
+        let series = |minutes: std::ops::Range<i64>| {
+            let point = |time_ms| QuantityPoint {
+                time_ms,
+                value: 10.0,
+                instances: 1.0,
+                seconds: 60.0,
+                annotations: Vec::new(),
+                exemplar: None,
+            };
+            QuantitySeries { points: minutes.map(point).collect(), ..QuantitySeries::default() }
+        };
+        // The first two minutes have no counts at all, so no rate includes them.
+        assert_eq!(outliers(&steps_of(&series(2..20), &series(5..20), &series(0..20))), [2, 3, 4]);
     }
 
     #[test]
