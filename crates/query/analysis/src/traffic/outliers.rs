@@ -1,7 +1,7 @@
 //! Finds the steps in which the counts of requests are wrong, as after a counter has fallen once, or while their store lags.
 //!
-//! The cost of a request is then far from that of the other steps. If the cost has moved, as in a warm-up or in a job, the
-//! counts are not at fault, and the step stays.
+//! The cost of a request is then far from that of the other steps. Such a step stays if the cost has followed the counts, as at
+//! night, or has moved further than they, as in a warm-up or in a job.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,8 +15,9 @@ const MIN_FACTOR: f64 = 1.4;
 const MIN_DEVIATIONS: f64 = 6.0;
 /// The counts must also be this many standard deviations of a Poisson process from their median.
 const MIN_SIGMAS: f64 = 5.0;
-/// The cost has followed the counts if it has this part of their change, in logarithms. Work beside the requests keeps it below 1.
-const MIN_FOLLOWED: f64 = 1.0 / 3.0;
+/// The cost has followed the counts if it has this part of their change. Work beside the requests keeps it below 1.
+/// Counts that are twice too high never reach it, however high the real peak is.
+const MIN_FOLLOWED: f64 = 0.5;
 /// An endpoint with a smaller part of the cost has too few samples in a step to be judged alone.
 const MIN_COST_SHARE: f64 = 0.02;
 
@@ -79,12 +80,11 @@ fn outliers(steps: &Steps) -> Vec<i64> {
     let deviation = |step: &Step| (per_cost(step) - usual_per_cost).abs();
     let max_deviation = MIN_FACTOR.ln().max(MIN_DEVIATIONS * median_of(&deviation));
     let is_wrong = |step: &Step| {
-        let of_requests = (step.requests / usual_requests).ln();
-        let of_cost = (step.cost / usual_cost).ln();
+        let (of_requests, of_cost) = (step.requests / usual_requests, step.cost / usual_cost);
         let sigma = (step.requests.max(usual_requests) / step.seconds).sqrt();
-        let has_moved =
-            of_requests.abs() > MIN_FACTOR.ln() && (step.requests - usual_requests).abs() > MIN_SIGMAS * sigma;
-        has_moved && deviation(step) > max_deviation && of_cost / of_requests < MIN_FOLLOWED
+        let has_moved = of_requests.ln().abs() > MIN_FACTOR.ln().max(of_cost.ln().abs())
+            && (step.requests - usual_requests).abs() > MIN_SIGMAS * sigma;
+        has_moved && deviation(step) > max_deviation && (of_cost - 1.0) / (of_requests - 1.0) < MIN_FOLLOWED
     };
     steps.iter().filter(|(_, step)| step.cost > 0.0 && is_wrong(step)).map(|(time_ms, _)| *time_ms).collect()
 }
@@ -118,6 +118,11 @@ mod tests {
             ("a missing node", minutes(100.0, 5, 0.67, 1.0), 5),
             ("counts of 0", minutes(10.0, 9, 0.0, 1.0), 9),
             ("no rare request", minutes(0.05, 9, 0.0, 1.0), 0),
+            ("a spike in a real peak", minutes(10.0, 2, 4.0 * 2.2, 2.2), 2),
+            ("double counts in a high peak", minutes(10.0, 2, 2.0 * 5.0, 5.0), 2),
+            ("counts of 0 in a real peak", minutes(10.0, 2, 0.0, 2.2), 2),
+            ("a pause with background work", minutes(10.0, 6, 0.0, 0.3), 0),
+            ("a job that delays requests", minutes(10.0, 2, 0.5, 3.0), 0),
             ("a real peak", minutes(10.0, 2, 28.0, 15.0), 0),
             ("a night with background work", minutes(10.0, 6, 0.1, 0.4), 0),
             ("a warm-up", minutes(10.0, 2, 1.0, 5.0), 0),
