@@ -35,6 +35,13 @@ fn no_condition_is_decided_in_a_range_with_a_refusal_even_if_no_profile_follows(
     }
     diff("app", 0..9, "total>5%").text();
     diff("other", 0..12, "total>5%").text();
+    let diff_of = |matcher: &str| {
+        let [left, right] = [1, 2].map(|version| format!("{{{matcher},version=\"{version}\"}}"));
+        fleet.run(0..12, &["diff", &left, &right, "--fail-if", "total>5%"])
+    };
+    diff_of(r#"service_name=~"ap.*""#).failed(9, "the server has refused profiles");
+    diff_of(r#"service_name!="other""#).failed(9, "the server has refused profiles");
+    diff_of(r#"service_name=~"oth.*""#).text();
     assert!(fleet.run(0..12, &["query", "app", "-o", "json"]).text().contains("refused-profiles"));
     let grafana = fleet.server.client().with_header("user-agent", "Grafana/13.0.0");
     let [start, end] = [0, 12].map(|minute| fleet.time(minute) * 1000);

@@ -112,10 +112,11 @@ impl QueryLimits {
         self.tenants.iter_mut().for_each(|tenant| tenant.refused_times = of_tenant(&tenant.id));
     }
 
-    /// Whether profiles of a service in a range were lately refused. Annotations tell that only if later ones were stored.
-    pub(crate) fn has_refusals(&self, service: &str, range: TimeRange) -> bool {
-        let of_service = self.tenants.iter().filter_map(|tenant| tenant.refused_times.get(service));
-        of_service.flatten().any(|refused| refused.overlaps(range))
+    /// Returns the services whose profiles in a range were lately refused. Annotations tell that only if later ones were stored.
+    pub(crate) fn refused_services(&self, range: TimeRange) -> Vec<&str> {
+        let all = self.tenants.iter().flat_map(|tenant| &tenant.refused_times);
+        let in_range = all.filter(|(_, times)| times.iter().any(|refused| refused.overlaps(range)));
+        in_range.map(|(service, _)| service.as_str()).collect()
     }
 
     pub fn tenants(&self) -> Vec<TenantId> {

@@ -8,6 +8,7 @@ use flamestore_contract::{
     Answer, AnswerPart, AnswerSender, AnswerStream, MergeLimits, QuantityQuery, Query, QueryResult, Reader, combine,
     produce, whole,
 };
+use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::marks::Mark;
 use flamestore_model::selector::visible_series;
 use flamestore_model::short_types::TypePart;
@@ -300,13 +301,15 @@ impl Session {
         Ok(())
     }
 
-    /// Marks the quantities of a single service. Those of several have only the marks of their stored profiles.
+    /// Marks the quantities of a selector with a condition on the service. Others have only the marks of their stored profiles,
+    /// because any service could have had their labels.
     fn mark_refusals(&self, query: &Query, result: &mut QueryResult) {
         if let (Query::Quantities(QuantityQuery { points, steps, .. }), QueryResult::Quantities(sum)) = (query, result)
-            && let Some(service) = points.select.selector.service()
-            && self.limits.has_refusals(service, steps.range)
+            && points.select.selector.matchers.iter().any(|matcher| matcher.name == SERVICE_NAME)
         {
-            sum.set_mark(Mark::REFUSED_PROFILES, true);
+            let mut services = self.limits.refused_services(steps.range);
+            services.retain(|service| points.select.selector.admits(SERVICE_NAME, service));
+            sum.mark_services(Mark::REFUSED_PROFILES, &services);
         }
     }
 

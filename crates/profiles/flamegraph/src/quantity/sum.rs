@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::marks::Mark;
 use flamestore_model::profilers::{ProfilerKind, ProfilerKinds};
 use flamestore_model::time::MILLISECOND_NANOS;
@@ -310,6 +311,19 @@ impl QuantitySum {
     pub fn set_mark(&mut self, mark: Mark, applies: bool) {
         for totals in self.groups.iter_mut().chain([&mut self.total]) {
             totals.marks.set(mark, applies);
+        }
+    }
+
+    /// Adds a mark of some services to the total, and to all groups except those of other services.
+    pub fn mark_services(&mut self, mark: Mark, services: &[&str]) {
+        if services.is_empty() {
+            return;
+        }
+        self.total.marks.insert(mark);
+        for (labels, number) in &self.numbers {
+            if labels.iter().all(|(name, value)| name != SERVICE_NAME || services.contains(&value.as_str())) {
+                self.groups[*number].marks.insert(mark);
+            }
         }
     }
 
