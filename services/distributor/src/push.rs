@@ -19,7 +19,7 @@ use crate::metrics::DistributorMetrics;
 use crate::namespaces::{Destination, NamespaceTenants};
 use crate::observe::ProfileObserver;
 use crate::receipt::PushReceipt;
-use crate::refusals::{Cause, Refusal, Refusals, flamectl_repeats, service_of, time_of};
+use crate::refusals::{Cause, Refusal, Refusals, is_file_of_flamectl, service_of, time_of};
 use crate::ring::IngesterRing;
 
 /// A client is asked to repeat a partly stored push if a rate limit admits the rest within this time. Its queue waits meanwhile.
@@ -268,7 +268,7 @@ impl Distributor {
                 _ => None,
             };
             let refusal = Refusal::new(tenant, of.service(), Cause::Refused(fault));
-            return self.refusals.add(Refusal { time, is_repeated: sender.repeats(fault), ..refusal });
+            return self.refusals.add(Refusal { time, is_harmless: sender.makes_up_for(fault), ..refusal });
         }
         let add = |cause: Cause<'_>| self.refusals.add(Refusal::new(tenant, of.service(), cause));
         for discarded in &result.report.discarded {
@@ -299,9 +299,9 @@ enum Sender<'a> {
 }
 
 impl Sender<'_> {
-    fn repeats(self, fault: &Fault) -> bool {
+    fn makes_up_for(self, fault: &Fault) -> bool {
         match self {
-            Sender::Client(trace) => flamectl_repeats(&trace.facts(), fault),
+            Sender::Client(trace) => is_file_of_flamectl(&trace.facts()),
             Sender::Own { repeats } => repeats(fault),
         }
     }

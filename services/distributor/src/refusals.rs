@@ -15,7 +15,7 @@ use flamestore_ingest::annotations;
 use flamestore_ingest::labels::MAX_CLIENT_LABELS;
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::time::SECOND_NANOS;
-use flamestore_model::{Annotation, Fault, FaultId, Kind, TenantId, TimeRange, time_text};
+use flamestore_model::{Annotation, Fault, TenantId, TimeRange, time_text};
 use flamestore_report::targets::RefusalRow;
 use flamestore_rpc::{FoundProfiles, PushFacts, PushObserver};
 
@@ -42,14 +42,14 @@ pub(crate) struct Refusal<'a> {
     pub(crate) profiles: u64,
     /// The time of the profiles, if the request states it.
     pub(crate) time: Option<TimeRange>,
-    /// The sender is known to send them again, so figures will not lack them.
-    pub(crate) is_repeated: bool,
+    /// Figures will not lack them unnoticed, so they give no caveat.
+    pub(crate) is_harmless: bool,
 }
 
 impl<'a> Refusal<'a> {
     /// Of one profile.
     pub(crate) fn new(tenant: &'a TenantId, service: &'a str, cause: Cause<'a>) -> Self {
-        Refusal { tenant: Some(tenant), service, cause, profiles: 1, time: None, is_repeated: false }
+        Refusal { tenant: Some(tenant), service, cause, profiles: 1, time: None, is_harmless: false }
     }
 }
 
@@ -71,7 +71,7 @@ impl Refusals {
     }
 
     pub(crate) fn add(&self, refusal: Refusal<'_>) {
-        let Refusal { tenant, cause, profiles, time, is_repeated, .. } = refusal;
+        let Refusal { tenant, cause, profiles, time, is_harmless, .. } = refusal;
         let service = cut(refusal.service, MAX_SERVICE_BYTES);
         let tenant_name = tenant.map_or("", TenantId::as_str);
         self.list.add(tenant_name, service, cause, profiles);
@@ -79,7 +79,7 @@ impl Refusals {
         self.metrics.refused_profiles_total.with([tenant_name, fault.id.as_str()]).inc_by(profiles);
         // A request without a credential must not be able to stop the gates of a service.
         let Some(tenant) = tenant else { return };
-        if service.is_empty() || is_repeated {
+        if service.is_empty() || is_harmless {
             return;
         }
         let now_nanos = self.clock.now_nanos();
@@ -121,7 +121,7 @@ impl PushObserver for Refusals {
             cause: Cause::Refused(fault),
             profiles: 1,
             time: stated_time(&params, self.clock.now_nanos()),
-            is_repeated: flamectl_repeats(push, fault),
+            is_harmless: is_file_of_flamectl(push),
         };
         if push.profiles.is_empty() {
             return self.add_undecoded(Refusal { service: service_of(&params.likely_labels()), ..whole }, push.bytes);
@@ -140,14 +140,9 @@ pub(crate) fn service_of(labels: &[(String, String)]) -> &str {
     value(SERVICE_NAME).or_else(|| value("service.name")).unwrap_or("")
 }
 
-/// `flamectl` sends a file again, in smaller parts or after a pause, and otherwise fails in front of its user.
-pub(crate) fn flamectl_repeats(push: &PushFacts, fault: &Fault) -> bool {
-    use FaultId::{BodyTooLarge, ProfileTooLarge, TooManySamples, UnfoldsTooLarge};
-    let is_flamectl = push.user_agent.as_ref().is_some_and(|agent| agent.as_bytes().starts_with(b"flamectl/"));
-    let is_too_large = matches!(fault.id, BodyTooLarge | ProfileTooLarge | TooManySamples | UnfoldsTooLarge);
-    let is_busy = fault.id == FaultId::RateLimited || fault.kind == Kind::Unavailable;
-    // Only files have a key. A recorder gives up the oldest profiles of a full backlog.
-    is_flamectl && (is_too_large || (is_busy && push.has_idempotency_key))
+/// `flamectl push` sends a file again, or fails in front of its user. A recorder does neither, and sends no key.
+pub(crate) fn is_file_of_flamectl(push: &PushFacts) -> bool {
+    push.has_idempotency_key && push.user_agent.as_ref().is_some_and(|agent| agent.as_bytes().starts_with(b"flamectl/"))
 }
 
 fn stated_time(params: &IngestParams, now_nanos: i64) -> Option<TimeRange> {

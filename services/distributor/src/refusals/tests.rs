@@ -10,6 +10,7 @@ use flamestore_contract::{AnswerSender, Health, Lookup, Presence, Query, Unliste
 use flamestore_ingest::{Upload, UploadResult};
 use flamestore_limits::{Limits, Overrides};
 use flamestore_memory::{Budget, RequestBudget};
+use flamestore_model::FaultId;
 use flamestore_pprof::encode::PprofWriter;
 use flamestore_proto::push::v1::{PushRequest, RawProfileSeries, RawSample};
 use flamestore_proto::types::v1::LabelPair;
@@ -222,9 +223,9 @@ async fn a_push_that_times_out_or_that_its_sender_gives_up_is_listed_with_its_se
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_file_that_flamectl_sends_again_is_listed_and_gives_no_caveat() {
+async fn a_file_of_flamectl_is_listed_and_only_its_recorder_gives_the_caveat() {
     let (fixture, pushes) = (Fixture::new(), Push::of_each_protocol());
-    for id in [FaultId::RateLimited, FaultId::Overloaded] {
+    for id in [FaultId::RateLimited, FaultId::Overloaded, FaultId::UnreadableUpload, FaultId::ProfileTooLarge] {
         let tenant = TenantId::parse(id.as_str()).unwrap();
         for has_key in [true, false] {
             let mut request = pushes[0].request(id.as_str());
