@@ -15,7 +15,7 @@ use flamestore_ingest::annotations;
 use flamestore_ingest::labels::MAX_CLIENT_LABELS;
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::time::SECOND_NANOS;
-use flamestore_model::{Annotation, Fault, TenantId, TimeRange, time_text};
+use flamestore_model::{Annotation, Fault, FaultId, TenantId, TimeRange, time_text};
 use flamestore_report::targets::RefusalRow;
 use flamestore_rpc::{FoundProfiles, PushFacts, PushObserver};
 
@@ -29,6 +29,8 @@ use spread::SpreadTimes;
 const INTERVAL_NANOS: i64 = 60 * SECOND_NANOS;
 /// Profiles are annotated for this time after a refusal.
 const ANNOTATE_NANOS: i64 = 2 * INTERVAL_NANOS;
+/// A disconnect gives the caveat if the service had another one within this time.
+const DISCONNECTS_MS: i64 = 120_000;
 /// Longer names of services are cut.
 const MAX_SERVICE_BYTES: usize = 256;
 
@@ -107,6 +109,15 @@ impl Refusals {
         (last.to_nanos >= self.clock.now_nanos() - ANNOTATE_NANOS).then(annotations::refused)
     }
 
+    /// A sender that stops, as in a rollout, disconnects once, and its last profile is usually stored.
+    fn is_lone_disconnect(&self, Refusal { tenant, service, cause, .. }: &Refusal<'_>) -> bool {
+        if !matches!(cause, Cause::Refused(fault) if fault.id == FaultId::Cancelled) {
+            return false;
+        }
+        let last_ms = self.list.last_ms(tenant.map_or("", TenantId::as_str), cut(service, MAX_SERVICE_BYTES), *cause);
+        last_ms.is_none_or(|last_ms| self.clock.now_millis() - last_ms > DISCONNECTS_MS)
+    }
+
     pub(crate) fn rows(&self) -> Vec<RefusalRow> {
         self.list.rows()
     }
@@ -123,12 +134,21 @@ impl PushObserver for Refusals {
             time: stated_time(&params, self.clock.now_nanos()),
             is_harmless: is_file_of_flamectl(push),
         };
-        if push.profiles.is_empty() {
-            return self.add_undecoded(Refusal { service: service_of(&params.likely_labels()), ..whole }, push.bytes);
-        }
+        let likely_labels = params.likely_labels();
+        let mut refusals = Vec::new();
         for FoundProfiles { tenant, labels, count } in &push.profiles {
-            let refusal = Refusal { tenant: Some(tenant), service: service_of(labels), profiles: *count, ..whole };
-            self.add_undecoded(refusal, push.bytes / push.profiles.len());
+            refusals.push(Refusal { tenant: Some(tenant), service: service_of(labels), profiles: *count, ..whole });
+        }
+        if refusals.is_empty() {
+            refusals.push(Refusal { service: service_of(&likely_labels), ..whole });
+        }
+        // All are judged before any is listed, because several series of one request are one disconnect.
+        for refusal in &mut refusals {
+            refusal.is_harmless = refusal.is_harmless || self.is_lone_disconnect(refusal);
+        }
+        let bytes = push.bytes / refusals.len();
+        for refusal in refusals {
+            self.add_undecoded(refusal, bytes);
         }
     }
 }

@@ -36,7 +36,7 @@ impl Cause<'_> {
     pub(super) fn remedy(self) -> String {
         match self {
             Cause::Refused(fault) if fault.id == FaultId::Cancelled => {
-                "raise the timeout of the sender, or give the ingesters more CPU".to_owned()
+                "if the sender was not stopping, raise its timeout, or give the ingesters more CPU".to_owned()
             }
             Cause::Refused(fault) => match fault.id.entry() {
                 entry if entry.keys.is_empty() => entry.advice.to_owned(),

@@ -86,6 +86,13 @@ impl RefusalList {
         }
     }
 
+    /// Returns the time of the latest refusal in a row of a tenant.
+    pub(super) fn last_ms(&self, tenant: &str, service: &str, cause: Cause<'_>) -> Option<i64> {
+        let (tenant, key) = (tenant.to_owned(), (service.to_owned(), cause.reason()));
+        let rows = self.of_tenants.rows.lock();
+        rows.get(&tenant, &key).map(|entry| entry.last_ms)
+    }
+
     pub(super) fn rows(&self) -> Vec<RefusalRow> {
         let now_ms = self.clock.now_millis();
         let mut rows = Vec::new();

@@ -10,7 +10,6 @@ use flamestore_contract::{AnswerSender, Health, Lookup, Presence, Query, Unliste
 use flamestore_ingest::{Upload, UploadResult};
 use flamestore_limits::{Limits, Overrides};
 use flamestore_memory::{Budget, RequestBudget};
-use flamestore_model::FaultId;
 use flamestore_pprof::encode::PprofWriter;
 use flamestore_proto::push::v1::{PushRequest, RawProfileSeries, RawSample};
 use flamestore_proto::types::v1::LabelPair;
@@ -220,6 +219,20 @@ async fn a_push_that_times_out_or_that_its_sender_gives_up_is_listed_with_its_se
     }
     assert_eq!(fixture.listed("waits"), once_each(&pushes, FaultId::TimedOut));
     assert_eq!(fixture.listed("leaves"), once_each(&pushes, FaultId::Cancelled));
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_a_second_disconnect_within_two_minutes_gives_the_caveat() {
+    let (fixture, tenant) = (Fixture::new(), TenantId::parse("leaves").unwrap());
+    // Two messages in a row are one message with two series.
+    let body = push("shop").repeat(2);
+    let two_series = Push { service: "shop", path: PUSH, content_type: "application/proto", body };
+    for (pause_seconds, has_caveat) in [(0, false), (121, false), (120, true)] {
+        fixture.clock.advance(Duration::from_secs(pause_seconds));
+        let answer = fixture.service.answer(two_series.request("leaves"));
+        tokio::time::timeout(Duration::from_secs(5), answer).await.unwrap_err();
+        assert_eq!(fixture.refusals.annotation(&tenant, "shop").is_some(), has_caveat, "{pause_seconds}");
+    }
 }
 
 #[tokio::test(start_paused = true)]
