@@ -51,7 +51,7 @@ fn no_condition_is_decided_in_a_range_with_a_refusal_even_if_no_profile_follows(
 
     let listed = words(&run(&fleet.server, &["refusals"]));
     assert!(listed.starts_with("SERVICE TENANT PROFILES LAST REASON ERROR AND REMEDY\napp anonymous 1 "), "{listed}");
-    assert!(listed.contains(" unreadable-upload ") && listed.contains("Remedy: send a complete file"), "{listed}");
+    assert!(listed.contains(" unreadable-upload ") && listed.contains("Remedy: correct the file"), "{listed}");
     assert_eq!(run(&fleet.server, &["refusals", "-o", "json"]).json()[0]["service"], "app");
 }
 

@@ -82,7 +82,9 @@ impl Distributor {
             let names = Vec::from_iter(notes.events_ignored.keys().map(String::as_str)).join(", ");
             self.refusals.add(Refusal::new(tenant, service, Cause::DroppedTypes(&names)));
         }
-        if notes.lost_items() > 0 {
+        // Such lines are usually the messages of a tool, as of perf, and flamectl tells its user about them.
+        let told_lines = if is_file_of_flamectl(&facts) { notes.lines_without_count } else { 0 };
+        if notes.lost_items() > told_lines {
             self.refusals.add(Refusal::new(tenant, service, Cause::DroppedSamples(&notes.to_string())));
         }
     }
@@ -271,8 +273,11 @@ impl Distributor {
             return self.refusals.add(Refusal { time, is_harmless: sender.makes_up_for(fault), ..refusal });
         }
         let add = |cause: Cause<'_>| self.refusals.add(Refusal::new(tenant, of.service(), cause));
+        let dropped = result.left_out.dropped;
         for discarded in &result.report.discarded {
             match discarded.reason {
+                // Go's profiles of goroutines have samples without a stack.
+                Discard::MalformedProfile if dropped.broken() == dropped.stackless => {}
                 Discard::DroppedByRelabelRules => add(Cause::DroppedByRules("limits.ingestion_relabeling_rules")),
                 Discard::DroppedBySamplingRules => add(Cause::DroppedByRules("limits.distributor_sampling")),
                 _ => add(Cause::DroppedSamples(&result.left_out.to_string())),

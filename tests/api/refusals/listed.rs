@@ -269,6 +269,24 @@ fn a_dropped_type_is_listed_and_logged_once_and_gives_no_caveat() {
 }
 
 #[test]
+fn goroutines_without_a_stack_and_the_lines_that_flamectl_reports_are_not_listed() {
+    let server = Server::start(&[]);
+    let client = server.client();
+    let mut writer = PprofWriter::new();
+    writer.sample_type("goroutine", "count");
+    let frame = writer.frame("main");
+    writer.sample(&[frame], &[5], &[]);
+    writer.sample(&[], &[1], &[]);
+    assert_eq!(client.post("/ingest?name=go&format=pprof", "text/plain", &[], &writer.finish()).unwrap().0, 200);
+
+    let (text, key) = (b"main;work 30\nmain;idle\n", [("Idempotency-Key", "1")]);
+    let flamectl = server.client().with_header("User-Agent", "flamectl/1");
+    assert_eq!(flamectl.post("/ingest?name=file&format=folded", "text/plain", &key, text).unwrap().0, 200);
+    assert_eq!(client.post("/ingest?name=script&format=folded", "text/plain", &[], text).unwrap().0, 200);
+    assert_eq!(rows(&client), BTreeMap::from([(["anonymous", "script", "dropped-samples"].map(str::to_owned), 1)]));
+}
+
+#[test]
 fn a_scraped_profile_that_cannot_be_read_or_stored_is_listed() {
     let entry = |service: &str, file: Vec<u8>, labels: Value| {
         let url = fake::serve(move |_| fake::answer("200 OK", &file));

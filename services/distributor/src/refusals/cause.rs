@@ -43,7 +43,9 @@ impl Cause<'_> {
                 entry => format!("{}; see {}", entry.advice, entry.keys.join(", ")),
             },
             Cause::DroppedTypes(_) => "if you need them, upgrade Flamestore or report their names".to_owned(),
-            Cause::DroppedSamples(_) => "fix or update the profiler".to_owned(),
+            Cause::DroppedSamples(_) => {
+                "if they are more than a few samples or a tool's messages, check the sender".to_owned()
+            }
             Cause::DroppedByRules(key) => format!("if you need them, change {key}"),
         }
     }

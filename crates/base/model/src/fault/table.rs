@@ -50,9 +50,10 @@ macro_rules! table {
 table! {
     // Everything that has no better name: one id for each kind.
     InvalidRequest = "invalid-request", Invalid, None, [],
-        "The request is malformed, or its parameters contradict each other.", "correct the parameter that the message names";
+        "The request is malformed, or its parameters contradict each other.", "correct what the message names";
     UnreadableUpload = "unreadable-upload", Unprocessable, Some(Discard::MalformedProfile), [],
-        "The body of an upload does not have the declared format.", "send a complete file of that format";
+        "The body of an upload does not have the declared format, or its values cannot be used.",
+        "correct the file or the parameter that the message names";
     TooLarge = "too-large", TooLarge, None, [],
         "A message or a file exceeds a size limit.", "send smaller requests";
     NoTenant = "no-tenant", Unauthenticated, None, ["multitenancy_enabled"],
@@ -94,7 +95,7 @@ table! {
     OtlpMalformed = "otlp-malformed", Invalid, Some(Discard::MalformedProfile), [],
         "An OTLP request has invalid references or lacks a required field.", "fix or update the exporter";
     ProfileNotPprof = "profile-not-pprof", Unprocessable, Some(Discard::MalformedProfile), [],
-        "A profile is not in the pprof format.", "send pprof, uncompressed or gzip";
+        "A profile is not in the pprof format.", "send a whole pprof file, uncompressed or gzip";
     ProfileMalformed = "profile-malformed", Invalid, Some(Discard::MalformedProfile), [],
         "A pprof is malformed or inconsistent.", "fix or update the profiler";
     NoUsableSamples = "no-usable-samples", Invalid, Some(Discard::MalformedProfile), [],
