@@ -223,7 +223,8 @@ impl Distributor {
                 let (UploadLabels { labels, groups }, reception) = (labels, Reception::now(&**clock, &**rng));
                 let mut annotations = Vec::new();
                 if !is_imported {
-                    let (service, label_bytes) = (observer.service(), labels.text_bytes());
+                    let service = observer.service();
+                    let label_bytes = labels.text_bytes();
                     annotations = admission.admit(service, &groups, reception.nanos, declared, label_bytes)?;
                     annotations.extend(self.refusals.annotation(tenant, observer.service()));
                 }

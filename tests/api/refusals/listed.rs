@@ -210,7 +210,8 @@ const NO_DEDUPLICATION: &str = "-distributor.deduplicate-pushes=false";
 fn each_broken_request_is_listed_with_the_service_that_it_names() {
     let mut sender = Sender::start(&["-validation.max-profile-size-bytes=1000"]);
     let push = push_of(&json!({}));
-    let (named, unnamed) = (["a", "shop"], ["a", ""]);
+    let named = ["a", "shop"];
+    let unnamed = ["a", ""];
     let mut no_dictionary = otlp::request("shop", 1);
     no_dictionary.dictionary = None;
     let mut no_strings = otlp::request("shop", 1);

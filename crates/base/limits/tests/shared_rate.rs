@@ -94,7 +94,7 @@ fn the_debt_of_a_report_is_repaid_within_a_minute() {
 #[derive(Clone, Copy)]
 struct Services {
     count: u64,
-    /// What they send together, in percent of the limit.
+    /// Their total rate, in percent of the limit.
     percent: u64,
     /// They all use this distributor. Otherwise each push takes any.
     stay_at: Option<usize>,

@@ -75,7 +75,8 @@ mod tests {
 
     #[test]
     fn ranges_that_overlap_are_joined_and_the_latest_stay() {
-        let (times, tenant) = (RefusedTimes::default(), TenantId::anonymous());
+        let times = RefusedTimes::default();
+        let tenant = TenantId::anonymous();
         let add = |from_ms, to_ms| {
             let range = TimeRange::from_millis(from_ms, to_ms);
             times.add(RefusedTime { tenant: tenant.clone(), service: "shop".into(), range });

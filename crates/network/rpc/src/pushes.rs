@@ -16,7 +16,7 @@ pub trait PushObserver: Send + Sync + 'static {
     fn refused(&self, push: &PushFacts, fault: &Fault);
 }
 
-/// What is known about a push so far.
+/// The facts about a push that are known so far.
 #[derive(Debug, Default)]
 pub struct PushFacts {
     pub uri: Uri,

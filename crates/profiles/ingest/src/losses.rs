@@ -14,7 +14,7 @@ const MAX_NAMES_BYTES: u32 = 4 << 10;
 
 type SampleLabel = (StrRef, StrRef);
 
-/// What a group of samples has lost.
+/// The losses of a group of samples.
 #[derive(Default)]
 pub(crate) struct Losses<'a> {
     pub(crate) is_reduced: bool,

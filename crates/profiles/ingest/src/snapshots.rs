@@ -36,6 +36,8 @@ struct ProcessKey {
 
 #[derive(Clone)]
 struct Counted {
+    /// The number of earlier files of the process.
+    number: u64,
     time_nanos: i64,
     counters: Counters,
 }
@@ -80,9 +82,11 @@ impl Snapshots {
         let mut labels = Vec::from_iter(labels);
         labels.sort_unstable();
         let key = ProcessKey { tenant, series: hash(labels), vdso_address: vdso_address(profile) };
-        let counted = Counted { time_nanos: profile.time_nanos, counters: Counters::of(profile) };
+        let counters = Counters::of(profile);
         let mut known = self.0.lock();
         let previous = known.get(&key).cloned();
+        let number = previous.as_ref().map_or(0, |last| last.number + 1);
+        let counted = Counted { number, time_nanos: profile.time_nanos, counters };
         let is_late = previous
             .as_ref()
             .is_some_and(|last| counted.time_nanos < last.time_nanos && last.counters.continue_from(&counted.counters));
@@ -113,7 +117,7 @@ impl Drop for Newest {
         let mut known = self.snapshots.0.lock();
         let last_file = known.remove(&self.key).map(|(_, last)| last);
         // Of several files that are refused together, the first has the counters that are stored.
-        let oldest = self.previous.take().zip(last_file).map(|(a, b)| min_by_key(a, b, |it| it.time_nanos));
+        let oldest = self.previous.take().zip(last_file).map(|(a, b)| min_by_key(a, b, |it| it.number));
         if let Some(oldest) = oldest {
             known.insert(self.key.clone(), oldest);
         }

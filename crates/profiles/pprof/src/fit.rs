@@ -34,7 +34,7 @@ pub struct FitLimits {
     pub max_bytes: usize,
 }
 
-/// What tells samples apart. Those with the same labels are adjacent, and sorted by their stacks.
+/// The identity of a sample. Samples with the same labels are adjacent, and sorted by their stacks.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Key {
     labels: LabelSet,

@@ -88,7 +88,8 @@ impl RefusalList {
 
     /// Returns the time of the latest refusal in a row of a tenant.
     pub(super) fn last_ms(&self, tenant: &str, service: &str, cause: Cause<'_>) -> Option<i64> {
-        let (tenant, key) = (tenant.to_owned(), (service.to_owned(), cause.reason()));
+        let tenant = tenant.to_owned();
+        let key = (service.to_owned(), cause.reason());
         let rows = self.of_tenants.rows.lock();
         rows.get(&tenant, &key).map(|entry| entry.last_ms)
     }
@@ -96,7 +97,8 @@ impl RefusalList {
     pub(super) fn rows(&self) -> Vec<RefusalRow> {
         let now_ms = self.clock.now_millis();
         let mut rows = Vec::new();
-        let (of_tenants, without_tenant) = (self.of_tenants.rows.lock(), self.without_tenant.rows.lock());
+        let of_tenants = self.of_tenants.rows.lock();
+        let without_tenant = self.without_tenant.rows.lock();
         for (tenant, (service, reason), entry) in of_tenants.all().into_iter().chain(without_tenant.all()) {
             if now_ms - entry.last_ms <= KEEP_MS {
                 rows.push(RefusalRow {

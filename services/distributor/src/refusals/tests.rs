@@ -71,7 +71,8 @@ struct Fixture {
 
 impl Fixture {
     fn new() -> Self {
-        let (clock, ingester) = (ManualClock::at_nanos(NOW_NANOS), Arc::new(RefusingIngester));
+        let clock = ManualClock::at_nanos(NOW_NANOS);
+        let ingester = Arc::new(RefusingIngester);
         let local = LocalRoles::new("me", Budget::unlimited());
         local.ingester.set(ingester.clone());
         let me = Member { id: "me".into(), roles: Role::ALL.into(), state: MemberState::Active, ..Member::default() };
@@ -141,7 +142,8 @@ fn export(service: &str) -> Vec<u8> {
     });
     let (schema, _) = flamestore_rpc::json::Schema::from_descriptor_sets(&[flamestore_proto::DESCRIPTOR_SET]).unwrap();
     let request = "opentelemetry.proto.collector.profiles.v1development.ExportProfilesServiceRequest";
-    let (mut message, unknown) = (Vec::new(), flamestore_rpc::json::Unknown::Refuse);
+    let mut message = Vec::new();
+    let unknown = flamestore_rpc::json::Unknown::Refuse;
     schema.read(schema.find(request).unwrap(), json.to_string().as_bytes(), unknown, &mut message).unwrap();
     message
 }
@@ -191,7 +193,8 @@ fn once_each(pushes: &[Push], id: FaultId) -> BTreeMap<(String, String), u64> {
 
 #[tokio::test(start_paused = true)]
 async fn every_error_of_every_protocol_is_listed_once_with_its_service_and_gives_the_caveat() {
-    let (fixture, pushes) = (Fixture::new(), Push::of_each_protocol());
+    let fixture = Fixture::new();
+    let pushes = Push::of_each_protocol();
     for id in FaultId::ALL {
         let tenant = TenantId::parse(id.as_str()).unwrap();
         for push in &pushes {
@@ -211,7 +214,8 @@ async fn every_error_of_every_protocol_is_listed_once_with_its_service_and_gives
 
 #[tokio::test(start_paused = true)]
 async fn a_push_that_times_out_or_that_its_sender_gives_up_is_listed_with_its_service() {
-    let (fixture, pushes) = (Fixture::new(), Push::of_each_protocol());
+    let fixture = Fixture::new();
+    let pushes = Push::of_each_protocol();
     for push in &pushes {
         fixture.service.answer(push.request("waits")).await;
         let answer = fixture.service.answer(push.request("leaves"));
@@ -223,7 +227,8 @@ async fn a_push_that_times_out_or_that_its_sender_gives_up_is_listed_with_its_se
 
 #[tokio::test(start_paused = true)]
 async fn only_a_second_disconnect_within_two_minutes_gives_the_caveat() {
-    let (fixture, tenant) = (Fixture::new(), TenantId::parse("leaves").unwrap());
+    let fixture = Fixture::new();
+    let tenant = TenantId::parse("leaves").unwrap();
     // Two messages in a row are one message with two series.
     let body = push("shop").repeat(2);
     let two_series = Push { service: "shop", path: PUSH, content_type: "application/proto", body };
@@ -237,7 +242,8 @@ async fn only_a_second_disconnect_within_two_minutes_gives_the_caveat() {
 
 #[tokio::test(start_paused = true)]
 async fn a_file_of_flamectl_is_listed_and_only_its_recorder_gives_the_caveat() {
-    let (fixture, pushes) = (Fixture::new(), Push::of_each_protocol());
+    let fixture = Fixture::new();
+    let pushes = Push::of_each_protocol();
     for id in [FaultId::RateLimited, FaultId::Overloaded, FaultId::UnreadableUpload, FaultId::ProfileTooLarge] {
         let tenant = TenantId::parse(id.as_str()).unwrap();
         for has_key in [true, false] {

@@ -95,7 +95,8 @@ impl RunningScrapers {
         let parts = if name.pod.is_some() { &self.pod_parts } else { &self.url_parts };
         let submit = self.submitter(name.tenant.clone(), board.clone());
         let mut scraper = Scraper::new(assignment.scrape.clone(), parts, board, submit);
-        let (pusher, target) = (self.pusher.clone(), name.clone());
+        let pusher = self.pusher.clone();
+        let target = name.clone();
         scraper.refused = Box::new(move |fault| pusher.report_lost(&target.tenant, &target.service, &fault));
         scraper.phase = Duration::from_millis(key % assignment.scrape.interval.as_millis() as u64);
         scraper.started_nanos = assignment.started_nanos;

@@ -60,7 +60,7 @@ pub(crate) struct LocalFile {
     is_incomplete: bool,
 }
 
-/// What a Go process had counted when it wrote a file.
+/// The counters of a Go process when it wrote a file.
 struct SinceStart {
     time_nanos: i64,
     vdso_address: Option<u64>,

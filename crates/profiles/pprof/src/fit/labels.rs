@@ -10,7 +10,7 @@ use crate::profile::{Group, StrRef};
 #[derive(Default)]
 pub(super) struct NumerousLabels {
     names: HashSet<StrRef, RandomState>,
-    /// What remains of the labels of each group. Equal rests refer to the same group.
+    /// The remaining labels of each group. Equal ones refer to the same group.
     rests: Vec<LabelSet>,
     count_of_rests: usize,
 }

@@ -80,7 +80,8 @@ fn outliers(steps: &Steps) -> Vec<i64> {
     let deviation = |step: &Step| (per_cost(step) - usual_per_cost).abs();
     let max_deviation = MIN_FACTOR.ln().max(MIN_DEVIATIONS * median_of(&deviation));
     let is_wrong = |step: &Step| {
-        let (of_requests, of_cost) = (step.requests / usual_requests, step.cost / usual_cost);
+        let of_requests = step.requests / usual_requests;
+        let of_cost = step.cost / usual_cost;
         let sigma = (step.requests.max(usual_requests) / step.seconds).sqrt();
         let has_moved = of_requests.ln().abs() > MIN_FACTOR.ln().max(of_cost.ln().abs())
             && (step.requests - usual_requests).abs() > MIN_SIGMAS * sigma;
