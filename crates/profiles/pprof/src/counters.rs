@@ -16,7 +16,7 @@ const TOLERATED_FALLS: usize = 10;
 ///
 /// The hash of a row must leave the files out. Go takes that of a function from the first frame that it writes, so it can
 /// change in generated code.
-pub trait Snapshot {
+pub trait CumulativeProfile {
     fn sample_types(&self) -> impl Iterator<Item = &str>;
 
     /// Returns the hash and the values of each row.
@@ -33,7 +33,7 @@ pub struct Counters {
 }
 
 /// Returns the index and the name of each column that Go counts from the start of the process.
-pub fn cumulative_columns(snapshot: &impl Snapshot) -> Vec<(usize, String)> {
+pub fn cumulative_columns(snapshot: &impl CumulativeProfile) -> Vec<(usize, String)> {
     let is_cumulative = |kind: &str| matches!(kind, "alloc_objects" | "alloc_space" | "contentions" | "delay");
     let columns = snapshot.sample_types().enumerate().filter(|(_, kind)| is_cumulative(kind));
     columns.map(|(at, kind)| (at, kind.to_owned())).collect()
@@ -41,7 +41,7 @@ pub fn cumulative_columns(snapshot: &impl Snapshot) -> Vec<(usize, String)> {
 
 impl Counters {
     /// Leaves the snapshot unchanged.
-    pub fn of(snapshot: &mut impl Snapshot) -> Self {
+    pub fn of(snapshot: &mut impl CumulativeProfile) -> Self {
         let columns = cumulative_columns(snapshot);
         if columns.is_empty() {
             return Counters::default();
@@ -72,7 +72,7 @@ impl Counters {
     }
 
     /// Leaves in the cumulative columns of a later snapshot what they have gained.
-    pub fn subtract_from(&self, snapshot: &mut impl Snapshot) {
+    pub fn subtract_from(&self, snapshot: &mut impl CumulativeProfile) {
         let columns = cumulative_columns(snapshot);
         let mut rows = snapshot.rows_mut();
         for (at, name) in &columns {

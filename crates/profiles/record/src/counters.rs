@@ -3,11 +3,11 @@
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 pub(crate) use flamestore_pprof::counters::Counters;
-use flamestore_pprof::counters::Snapshot;
+use flamestore_pprof::counters::CumulativeProfile;
 
 use crate::stacks::{Location, Row, Stacks};
 
-impl Snapshot for Stacks {
+impl CumulativeProfile for Stacks {
     fn sample_types(&self) -> impl Iterator<Item = &str> {
         self.columns.iter().map(|(kind, _)| kind.as_str())
     }

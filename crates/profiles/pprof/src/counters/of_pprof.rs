@@ -2,7 +2,7 @@
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 
-use super::Snapshot;
+use super::CumulativeProfile;
 use crate::profile::{Location, Profile};
 
 /// Longer names are hashed by their start.
@@ -14,7 +14,7 @@ pub fn vdso_address(profile: &Profile) -> Option<u64> {
     vdso.map(|vdso| vdso.memory_start)
 }
 
-impl Snapshot for Profile {
+impl CumulativeProfile for Profile {
     fn sample_types(&self) -> impl Iterator<Item = &str> {
         self.sample_types.iter().map(|column| self.str(column.kind))
     }
