@@ -177,6 +177,5 @@ pub(crate) fn time_of(from_nanos: i64, duration_nanos: i64) -> TimeRange {
 }
 
 fn cut(text: &str, max_bytes: usize) -> &str {
-    let end = (0..=max_bytes.min(text.len())).rfind(|at| text.is_char_boundary(*at));
-    &text[..end.unwrap_or(0)]
+    &text[..text.floor_char_boundary(max_bytes)]
 }
