@@ -392,7 +392,7 @@ fn a_range_has_its_share_of_a_profile_only_for_grafana() {
         client.call(&format!("{QUERIER}/SelectMergeStacktraces"), &scene.request(CPU, range, &more))
     };
     let within = &ask(&grafana, [20, 23], json!({}))["flamegraph"];
-    assert!(within["names"][0].as_str().unwrap().contains("The profiles are long for this range"), "{within}");
+    assert!(within["names"][0].as_str().unwrap().contains("the profiles are long for this range"), "{within}");
     assert_eq!(Flame::read(within).self_values["second"], 6_000_000_000);
     let table = ask(&grafana, [20, 23], json!({"format": "PROFILE_FORMAT_FUNCTIONS"}));
     assert_eq!(number(&table["functions"]["total"]), 6.0 * CORE);

@@ -92,7 +92,8 @@ impl Mark {
         id: "rough-division",
         title: "Approximate functions",
         names_type: false,
-        text: "The profiles are long for this range, so some cost may be in wrong functions. Choose a longer range.",
+        text: "Some cost may be in wrong functions, because the profiles are long for this range or their interval \
+               changes in it. Choose a longer range, or one without such a change.",
     };
     pub const TWO_PROFILERS: Mark = Mark {
         bit: 10,
