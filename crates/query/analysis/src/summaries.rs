@@ -12,6 +12,7 @@ mod sections;
 mod size;
 mod totals;
 mod trees;
+mod whole;
 
 use std::slice;
 

@@ -176,16 +176,40 @@ fn a_series_without_a_pod_does_not_make_two_profilers_add_up() {
 fn hours_without_a_label_of_samples_count_as_zero_beside_summaries() {
     runtime().block_on(async {
         let world = start().await;
-        let labels = [("service_name", "shop"), ("route", "x")];
-        let mut profiles = minutes(&world, &labels[..1], "inside", 0..HOURS);
-        for (profile, labelled) in profiles.iter_mut().zip(minutes(&world, &labels, "inside", 0..1)) {
-            profile.series.extend(labelled.series);
+        // Each service has one core without a route, and one more with a route in some hours.
+        let routed_hours = [("early", 0..1), ("mostly", 0..3), ("late", 3..4), ("a", 0..0), ("b", 0..0), ("c", 0..0)];
+        for (service, hours) in routed_hours {
+            let labels = [("service_name", service), ("route", service)];
+            let mut profiles = minutes(&world, &labels[..1], "inside", 0..HOURS);
+            let routed = profiles.iter_mut().skip(hours.start as usize * 60);
+            for (profile, labelled) in routed.zip(minutes(&world, &labels, "inside", hours)) {
+                profile.series.extend(labelled.series);
+            }
+            push(&world, profiles).await;
         }
-        push(&world, profiles).await;
         summarise(&world).await;
-        let selector = r#"{service_name="shop", route="x"}"#;
-        let found = run(&world, quantities(TYPE, selector, [START_MS, END_MS], QuantityOptions::default()), true).await;
-        assert_near(number(&found.value["Quantities"]["total"]["summary"]["mean"]) / 1e9, 0.25, selector);
+        let cores = |series: &Value| number(&series["summary"]["mean"]) / 1e9;
+        let by_route = QuantityOptions { group_by: vec!["route".to_owned()], ..QuantityOptions::default() };
+        // No summary answers the second half of the last hour.
+        for (end_ms, hours) in [(END_MS, 4.0), (END_MS - HOUR_MS / 2, 3.5)] {
+            let ask = async |selector: &str, options: &QuantityOptions| {
+                let request = quantities(TYPE, selector, [START_MS, end_ms], options.clone());
+                run(&world, request, true).await.value["Quantities"].take()
+            };
+            let grouped = ask("{}", &by_route).await;
+            assert_near(cores(&grouped["total"]), 6.0 + (1.0 + hours) / hours, "all");
+            for (route, routed_hours) in [("early", 1.0), ("mostly", 3.0), ("late", hours - 3.0)] {
+                let wanted = routed_hours / hours;
+                let groups = grouped["groups"].as_array().unwrap();
+                let group = groups.iter().find(|group| group["labels"].to_string().contains(route)).unwrap();
+                assert_near(cores(group), wanted, &format!("the group {route} in {hours} hours"));
+                for selector in [format!(r#"{{route="{route}"}}"#), format!(r#"{{service_name="{route}", route!=""}}"#)]
+                {
+                    let found = ask(&selector, &QuantityOptions::default()).await;
+                    assert_near(cores(&found["total"]), wanted, &format!("{selector} in {hours} hours"));
+                }
+            }
+        }
     });
 }
 

@@ -97,6 +97,11 @@ impl<'a> Instance<'a> {
         self.rows.selected().filter(|series| series.is_in_range || !series.rows.is_empty())
     }
 
+    /// Whether the selection lacks some of its series.
+    pub(super) fn is_filtered(&self) -> bool {
+        self.rows.series.iter().any(|series| !series.is_selected)
+    }
+
     /// Whether it ran in the window, or has a profile with a time in it.
     pub(super) fn is_present(&self) -> bool {
         !self.presence.covered.is_empty() || self.whole.iter().any(|part| self.contains(self.profile_of(*part).time))

@@ -34,7 +34,7 @@ pub struct QuantitySum {
     /// The index in `groups` by labels.
     numbers: BTreeMap<LabelList, usize>,
     groups: Vec<Totals>,
-    /// Memory of `numbers`, `groups` and `gaps`.
+    /// Memory of `numbers`, `groups`, `gaps` and `divided_services`.
     bytes: usize,
     annotations: BTreeMap<usize, BTreeSet<Annotation>>,
     weights: Option<Weights>,
@@ -46,6 +46,8 @@ pub struct QuantitySum {
     gaps: BTreeMap<String, ServiceGaps>,
     #[serde(default)]
     is_estimate: bool,
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    divided_services: BTreeSet<String>,
 }
 
 /// A gap is missing data only while another instance of its service has some, so it waits for all instances.
@@ -82,6 +84,10 @@ impl InstanceSum for QuantitySum {
         let placements = place(instance, self.steps);
         self.total.add_instance(instance, &placements, &instance.whole);
         let groups = self.add_to_groups(instance, &placements)?;
+        if (instance.is_filtered() || groups.len() > 1) && !self.divided_services.contains(instance.service()) {
+            self.bytes += size_of::<String>() + instance.service().len();
+            self.divided_services.insert(instance.service().to_owned());
+        }
 
         let gaps = self.gaps.entry(instance.service().to_owned()).or_default();
         instance.presence.covered.iter().for_each(|extent| cover(&mut gaps.covered, *extent));
@@ -116,6 +122,7 @@ impl QuantitySum {
             longest_nanos: 0,
             gaps: BTreeMap::new(),
             is_estimate: false,
+            divided_services: BTreeSet::new(),
         }
     }
 
@@ -260,6 +267,7 @@ impl QuantitySum {
         self.total.merge(&other.total);
         self.longest_nanos = self.longest_nanos.max(other.longest_nanos);
         self.is_estimate |= other.is_estimate;
+        self.divided_services.extend(other.divided_services);
         let mut new_numbers = BTreeMap::new();
         for (labels, number) in other.numbers {
             let group = self.group(labels)?;
@@ -300,6 +308,11 @@ impl QuantitySum {
     /// Keeps only the amounts, for a sum that is merged with another one of the same instances.
     pub fn forget_instances(&mut self) {
         self.groups.iter_mut().chain([&mut self.total]).for_each(Totals::forget_instances);
+    }
+
+    /// The services with an instance that the filter or the grouping has divided, as a label of samples does.
+    pub fn divided_services(&self) -> &BTreeSet<String> {
+        &self.divided_services
     }
 
     /// Whether a service in it has profiles of several [kinds](ProfilerKind) of profilers.

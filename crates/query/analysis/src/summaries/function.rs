@@ -20,6 +20,7 @@ use futures::StreamExt;
 
 use super::borders::crossing_queries;
 use super::plan::{ChosenSection, Content, Needs, PARALLEL_OF_ONE_SERVICE, Piece, Plan, Skipped, whole_buckets};
+use super::whole::WholeServices;
 use crate::limits::TenantLimits;
 use crate::session::Session;
 
@@ -111,7 +112,12 @@ impl Session {
         needs.prefers_samples = self.are_blocks_cheaper(tenant, &needs, &part_of).await?;
 
         let mut skipped = Skipped::default();
-        while let Some(plan) = self.plan(tenant, &needs, &mut skipped, &part_of).await? {
+        let mut whole = WholeServices::default();
+        while let Some(mut plan) = self.plan(tenant, &needs, &mut skipped, &part_of).await? {
+            if !whole.take_from(&mut plan) {
+                needs.prefers_samples = true;
+                continue;
+            }
             let empty = History {
                 function: function.to_owned(),
                 steps,
@@ -131,7 +137,9 @@ impl Session {
                 has_uneven_borders = self.has_much_work_at_borders(tenant, &borders, &sum).await?;
                 Ok((!has_uneven_borders).then(|| QueryResult::Quantities(Box::new(sum))))
             };
-            if let Some(answer) = self.answer_plan(tenant, &Query::Quantities(query.clone()), &plan, of_pieces).await? {
+            if let Some(answer) = self.answer_plan(tenant, &Query::Quantities(query.clone()), &plan, of_pieces).await?
+                && !whole.add_divided(&plan, &answer)
+            {
                 return Ok(Some(answer));
             }
             needs.prefers_samples |= has_uneven_borders;

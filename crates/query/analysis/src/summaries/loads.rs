@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use flamestore_contract::{
-    Answer, FoundSummary, LoadDecoder, QuantityQuery, QuantitySteps, Query, QueryResult, SeriesQuery, other_series,
+    Answer, FoundSummary, LoadDecoder, QuantityQuery, QuantitySteps, Query, QueryResult, SeriesQuery,
 };
 use flamestore_flamegraph::minutes::{MINUTES_OF_HOUR, StepEnds, StepValues};
 use flamestore_flamegraph::summary::SectionLoad;
@@ -15,6 +15,7 @@ use futures::{StreamExt, TryFutureExt};
 use super::plan::{
     ChosenSection, Content, Needs, PARALLEL_OF_ONE_SERVICE, PartOf, Piece, Plan, Skipped, whole_buckets,
 };
+use super::whole::WholeServices;
 use crate::limits::TenantLimits;
 use crate::session::Session;
 
@@ -119,26 +120,21 @@ impl Session {
         LoadSum { empty, add, finish }: LoadSum<S>,
     ) -> Result<Option<Answer<QueryResult>>, Fault> {
         let mut skipped = Skipped::default();
-        while let Some(plan) = self.plan(tenant, &needs, &mut skipped, part_of).await? {
-            // Such a plan only leaves out the hours without a label of the filter. If it is a label of samples, they count as 0.
-            if plan.pieces.is_empty() && !needs.prefers_samples && filters_one_service(query) {
+        let mut whole = WholeServices::default();
+        while let Some(mut plan) = self.plan(tenant, &needs, &mut skipped, part_of).await? {
+            if !whole.take_from(&mut plan) {
                 needs.prefers_samples = true;
                 continue;
             }
             let of_pieces = add_pieces(&plan, &needs, empty.clone(), add, &mut skipped).map_ok(|sum| sum.map(finish));
-            if let Some(answer) = self.answer_plan(tenant, query, &plan, of_pieces).await? {
+            if let Some(answer) = self.answer_plan(tenant, query, &plan, of_pieces).await?
+                && !whole.add_divided(&plan, &answer)
+            {
                 return Ok(Some(answer));
             }
         }
         Ok(None)
     }
-}
-
-/// Whether a query asks for the quantities of one service, and may leave out some series of its instances.
-fn filters_one_service(query: &Query) -> bool {
-    let Query::Quantities(query) = query else { return false };
-    let select = &query.points.select;
-    select.selector.service().is_some() && !other_series(select).is_empty()
 }
 
 /// Returns the steps if the hours of a day must be cut for them, and can be.

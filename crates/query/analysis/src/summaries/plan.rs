@@ -11,7 +11,7 @@ use flamestore_flamegraph::summary::{CodeTable, Section, SectionScope, SummaryFi
 use flamestore_model::labels::names::{PROFILE_TYPE, SERVICE_NAME};
 use flamestore_model::marks::Marks;
 use flamestore_model::time::{HOUR_NANOS, MINUTE_NANOS};
-use flamestore_model::{Fault, LabelSet, Missing, Select, TimeRange};
+use flamestore_model::{Fault, LabelSet, Matcher, Missing, Select, TimeRange};
 use flamestore_tasks::blocking;
 use foldhash::{HashMap, HashSet};
 use futures::StreamExt;
@@ -172,7 +172,11 @@ pub(crate) struct Plan {
     /// The answer of the summaries to a query for labels.
     pub(crate) label_sets: HashSet<LabelSet>,
     /// The ranges to read from samples: for all services under `None`, and in addition for single ones.
-    rest: BTreeMap<Option<String>, Vec<TimeRange>>,
+    pub(super) rest: BTreeMap<Option<String>, Vec<TimeRange>>,
+    /// Excludes the [services that are read whole](super::whole) from the rest of all services.
+    pub(super) other_services: Option<Matcher>,
+    /// The ranges that summaries answer although their samples remain.
+    pub(super) with_samples: Vec<TimeRange>,
     listing: Answer<()>,
     opened: Vec<Arc<dyn SummaryFiles>>,
     /// Days whose hours may answer more: a label such as the version can have one value in most of them.
@@ -186,7 +190,9 @@ impl Plan {
 
     /// Returns a query for each part of the rest.
     pub(super) fn rest_queries(&self, query: &Query) -> Vec<Query> {
-        self.rest().map(|(service, range)| rest_of(query, service, range)).collect()
+        let mut of_all = query.clone();
+        of_all.select_mut().into_iter().for_each(|select| select.selector.matchers.extend(self.other_services.clone()));
+        self.rest().map(|(service, range)| rest_of(service.map_or(&of_all, |_| query), service, range)).collect()
     }
 
     /// Tells what was read so far, and whether a process was missing.
@@ -210,6 +216,7 @@ impl Plan {
             self.rest.entry(None).or_default().push(range);
             return;
         }
+        self.with_samples.extend((!lacks_samples).then_some(range));
         missed.into_iter().for_each(|service| self.rest.entry(Some(service)).or_default().push(range));
         self.label_sets.extend(label_sets);
         for sections in [services, groups].into_iter().filter(|sections| !sections.is_empty()) {
@@ -236,11 +243,13 @@ pub(super) fn whole_buckets(range: TimeRange, bucket_nanos: i64) -> TimeRange {
     }
 }
 
-fn joined(mut ranges: Vec<TimeRange>) -> Vec<TimeRange> {
+pub(super) fn joined(mut ranges: Vec<TimeRange>) -> Vec<TimeRange> {
     ranges.sort_unstable_by_key(|range| range.from_nanos);
     ranges.dedup_by(|next, last| {
-        let touches = next.from_nanos - 1 == last.to_nanos;
-        last.to_nanos = if touches { next.to_nanos } else { last.to_nanos };
+        let touches = next.from_nanos - 1 <= last.to_nanos;
+        if touches {
+            *last = last.span(*next);
+        }
         touches
     });
     ranges
@@ -285,6 +294,8 @@ impl Session {
                 pieces: Vec::new(),
                 label_sets: HashSet::default(),
                 rest: BTreeMap::from([(None, gaps)]),
+                other_services: None,
+                with_samples: Vec::new(),
                 listing,
                 opened: Vec::new(),
                 coarse_days: Vec::new(),
