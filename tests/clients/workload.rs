@@ -1,6 +1,7 @@
 //! The profiles of three pods of the Go SDK, and the arithmetic that gives their right numbers. Times are in seconds.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use flamestore_clock::{Clock, Rng, SeededRng, SystemClock};
 use flamestore_pprof::encode::PprofWriter;
@@ -12,6 +13,8 @@ use serde_json::{Value, json};
 pub(super) const SELECTOR: &str = r#"{team="sales"}"#;
 /// The time for which each pod sends.
 pub(super) const RUN: i64 = 600;
+/// The heap of each pod is empty in this part of its run.
+const EMPTY_HEAP: Range<i64> = 240..360;
 const DAY: i64 = 86_400;
 const SECOND_NANOS: i64 = 1_000_000_000;
 
@@ -64,12 +67,39 @@ struct Pod {
     phase: i64,
     /// Each pod has a stack of its own, so a wrong weight of a pod changes the shares.
     stacks: [&'static str; 2],
+    empty_heap: EmptyHeap,
+}
+
+/// How a pod sends a heap of 0 bytes.
+#[derive(PartialEq, Eq)]
+enum EmptyHeap {
+    NoSamples,
+    Zeros,
+    ZerosBesideAllocations,
 }
 
 const PODS: [Pod; 3] = [
-    Pod { name: "a", interval: 10, phase: 3, stacks: ["main;serve;encode", "main;serve"] },
-    Pod { name: "b", interval: 15, phase: 7, stacks: ["main;serve;encode", "main;sweep"] },
-    Pod { name: "c", interval: 60, phase: 21, stacks: ["main;serve;encode", "main;report"] },
+    Pod {
+        name: "a",
+        interval: 10,
+        phase: 3,
+        stacks: ["main;serve;encode", "main;serve"],
+        empty_heap: EmptyHeap::NoSamples,
+    },
+    Pod {
+        name: "b",
+        interval: 15,
+        phase: 7,
+        stacks: ["main;serve;encode", "main;sweep"],
+        empty_heap: EmptyHeap::Zeros,
+    },
+    Pod {
+        name: "c",
+        interval: 60,
+        phase: 21,
+        stacks: ["main;serve;encode", "main;report"],
+        empty_heap: EmptyHeap::ZerosBesideAllocations,
+    },
 ];
 
 /// Its end is excluded.
@@ -106,12 +136,20 @@ impl Profile {
         let parts = Vec::from_iter(self.measure.profile_type.split(':'));
         let mut writer = PprofWriter::new();
         writer.sample_type(parts[1], parts[2]);
+        let has_allocations = self.measure.is_gauge && self.pod.empty_heap == EmptyHeap::ZerosBesideAllocations;
+        if has_allocations {
+            writer.sample_type("alloc_space", "bytes");
+        }
         writer.period(parts[3], parts[4], 1);
         writer.time_nanos(self.time() * SECOND_NANOS);
         writer.duration_nanos(self.period.seconds() * SECOND_NANOS);
         for (stack, value) in self.pod.stacks.iter().zip(self.values) {
             let frames = Vec::from_iter(stack.rsplit(';').map(|name| writer.frame(name)));
-            writer.sample(&frames, &[value], &[]);
+            if has_allocations {
+                writer.sample(&frames, &[value, 4096], &[]);
+            } else if value != 0 || self.pod.empty_heap != EmptyHeap::NoSamples {
+                writer.sample(&frames, &[value], &[]);
+            }
         }
         let scope = if self.measure.has_start_time { "go" } else { "godeltaprof" };
         let labels = json!([
@@ -143,7 +181,10 @@ impl Workload {
                 let seconds = if measure.is_gauge { 1 } else { pod.interval };
                 for offset in (0..RUN).step_by(pod.interval as usize) {
                     let from = start + pod.phase + offset;
-                    let values = pod.stacks.map(|_| (10 + rng.next_u64() % 80) as i64 * measure.quantum * seconds);
+                    let mut values = pod.stacks.map(|_| (10 + rng.next_u64() % 80) as i64 * measure.quantum * seconds);
+                    if measure.is_gauge && EMPTY_HEAP.contains(&offset) {
+                        values = [0, 0];
+                    }
                     profiles.push(Profile {
                         measure,
                         pod,
@@ -201,7 +242,7 @@ impl Workload {
 
     fn weighted(&self, measure: &Measure, weight_of: impl Fn(&Profile) -> f64) -> Functions {
         let mut functions = Functions::new();
-        for profile in self.of(measure).filter(|profile| weight_of(profile) > 0.0) {
+        for profile in self.of(measure).filter(|profile| weight_of(profile) > 0.0 && profile.values != [0, 0]) {
             for (stack, value) in profile.pod.stacks.iter().zip(profile.values) {
                 *functions.entry(leaf(stack).to_owned()).or_default() += value as f64 * weight_of(profile);
             }

@@ -5,6 +5,31 @@ use serde_json::json;
 use super::{CPU, SAMPLE, Sender, as_saved, cpu_total, values};
 
 #[test]
+fn empty_snapshots_of_a_gauge_count_as_zero_also_after_a_replay() {
+    let mut sender = Sender::start();
+    let bodies = ["main;hold 1000\n", "main;hold 0\n", "", "main;hold 1000\n"];
+    for (from, body) in (sender.now - 600..).step_by(15).zip(bodies) {
+        for name in ["shop.inuse_space", "idle.cpu"] {
+            let query = format!("name={name}&format=folded&from={from}&until={}", from + 15);
+            let body = if name == "idle.cpu" { "" } else { body };
+            let answer = sender.ingest(&query, body.as_bytes());
+            assert_eq!((answer.status, answer.left_out.as_str()), (200, ""), "{query}: {}", answer.text);
+        }
+    }
+    sender.server.kill();
+    sender.server.start_again();
+    sender.client = sender.server.client();
+    let types = Vec::from_iter(sender.totals("shop").into_keys());
+    assert_eq!(types.len(), 1, "{types:?}");
+    let request = json!({
+        "profileTypeID": types[0], "labelSelector": "{}", "start": (sender.now - 3600) * 1000, "end": sender.now * 1000,
+    });
+    let mean = sender.client.call("querier.v1.QuerierService/SelectMergeStacktraces", &request);
+    assert_eq!(mean["flamegraph"]["total"], "500");
+    assert_eq!(sender.totals("idle"), values(&[]));
+}
+
+#[test]
 fn folded_stacks_can_have_any_encoding_and_other_lines() {
     let sender = Sender::start();
     for (how, body) in as_saved("main;work 30\nmain;idle 12\n") {

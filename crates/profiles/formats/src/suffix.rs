@@ -2,7 +2,7 @@
 //! `svc`.
 
 use flamestore_model::short_types::usual_parts;
-use flamestore_model::{Fault, FaultId, Unit};
+use flamestore_model::{Fault, FaultId, ProfileType, Unit};
 
 /// The profile type of an upload that only contains stacks with numbers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -18,6 +18,17 @@ pub(crate) struct TreeType {
 }
 
 impl TreeType {
+    pub(crate) fn is_gauge(&self) -> bool {
+        let profile_type = ProfileType {
+            name: self.name.into(),
+            sample_type: self.sample_type.into(),
+            sample_unit: self.sample_unit.into(),
+            period_type: self.period_type.0.into(),
+            period_unit: self.period_type.1.into(),
+        };
+        profile_type.is_gauge()
+    }
+
     /// Returns the factor for sample counts. Counts of samples with a fixed rate become time.
     pub(crate) fn factor(&self) -> i64 {
         self.period.max(1)

@@ -2,6 +2,7 @@
 //! [`UploadStore::store`]. This crate does not know rings, logs or blocks.
 
 pub mod annotations;
+mod empty;
 pub mod labels;
 mod left_out;
 mod long;

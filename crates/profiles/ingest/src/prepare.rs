@@ -23,7 +23,7 @@ use crate::sampling::{self, Verdict};
 use crate::size::{DECODED, decode_limits, fit_limits};
 use crate::split::{Rules, SplitOutcome};
 use crate::upload::{Upload, UploadLabels};
-use crate::{annotations, split, stripped};
+use crate::{annotations, empty, split, stripped};
 
 /// Values of the label `pyroscope_spy` of profilers for other languages than Go.
 const OTHER_SPIES: [&str; 8] =
@@ -205,7 +205,7 @@ struct NormalizeInput {
 struct NormalizeOutput {
     dropped: Dropped,
     repairs: Repairs,
-    /// `None` if no samples are left.
+    /// `None` if neither samples nor gauges at 0 are left.
     stored: Result<Option<(ProfileToStore, SplitOutcome)>, Fault>,
 }
 
@@ -272,20 +272,28 @@ impl NormalizeInput {
         }
         let normalized = normalize(profile, &options);
         let dropped = normalized.dropped;
-        if normalized.groups.is_empty() {
-            return NormalizeOutput { dropped, repairs, stored: Ok(None) };
-        }
-        let stored = match exceeds(&normalized.profile, sent_bytes, max_stored) {
-            true => ProfileToStore::fitted(&normalized, max_stored),
-            false => Ok(ProfileToStore { raw, options, normalized }),
+        let is_empty = normalized.groups.is_empty();
+        let stored = if is_empty {
+            let name = labels.get(names::PROFILE_NAME).unwrap_or_default();
+            match empty::gauges_at_zero(&normalized.profile, name) {
+                Some(file) if dropped.broken() == 0 => ProfileToStore::written(file),
+                _ => return NormalizeOutput { dropped, repairs, stored: Ok(None) },
+            }
+        } else if exceeds(&normalized.profile, sent_bytes, max_stored) {
+            ProfileToStore::fitted(&normalized, max_stored)
+        } else {
+            Ok(ProfileToStore { raw, options, normalized })
         };
         let stored = stored.and_then(|mut stored| {
-            if !keeps_stacks {
+            if !keeps_stacks && !is_empty {
                 stored = ProfileToStore::stripped(&stored.normalized, stored.options)?;
             }
             split::remove_overridden(&mut stored.normalized, &labels, &limits);
             let rules = if is_imported { Rules::AlreadyApplied } else { Rules::Apply };
-            let split = split::into_series(&stored.normalized, &labels, &limits, rules)?;
+            let mut split = split::into_series(&stored.normalized, &labels, &limits, rules)?;
+            if is_empty {
+                empty::remove_placeholder(&mut split.series, &stored.normalized.profile);
+            }
             Ok(Some((stored, split)))
         });
         NormalizeOutput { dropped, repairs, stored }
@@ -312,6 +320,14 @@ impl ProfileToStore {
         Ok(ProfileToStore { raw, options, normalized })
     }
 
+    /// For a file that the server has written, which needs no repairs.
+    fn written(file: Vec<u8>) -> Result<Self, Fault> {
+        let options =
+            NormalizeOptions { max_inflated_bytes: clamp_to_u32(file.len() as u64), ..NormalizeOptions::default() };
+        let normalized = normalize(decode(&file, 0)?, &options);
+        Ok(ProfileToStore { raw: file.into(), options, normalized })
+    }
+
     fn stripped(whole: &Normalized, options: NormalizeOptions) -> Result<Self, Fault> {
         let raw = Bytes::from(stripped::strip(whole));
         let options = stripped::options(options);
@@ -323,7 +339,7 @@ impl ProfileToStore {
 /// The result of [`Preparer::prepare`].
 #[derive(Default)]
 pub(crate) struct PreparedProfile {
-    /// Only a long profile has several. Empty if no samples are left after applying the tenant's rules and removing zeros.
+    /// Only a long profile has several. Empty if nothing is left after applying the tenant's rules and removing rates of 0.
     pub(crate) parts: Vec<PushedProfile>,
     pub(crate) reservation: DecodeReservation,
     /// The inflated size of all parts, if the profile was divided.

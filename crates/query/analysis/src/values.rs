@@ -8,7 +8,7 @@ use flamestore_contract::{Answer, Query, QueryResult};
 use flamestore_flamegraph::quantity::{QuantityOptions, Summary};
 use flamestore_flamegraph::{ProfileMerge, Tree};
 use flamestore_model::marks::{Mark, Marks};
-use flamestore_model::{Fault, ProfileType, Select, SeriesPoints, TimeRange, TreeQuery};
+use flamestore_model::{Fault, ProfileType, Select, TimeRange, TreeQuery};
 use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
 
@@ -153,8 +153,7 @@ impl Session {
     /// Returns the largest number of selected snapshots in one series, and at least 1. Those of different processes add up.
     async fn most_snapshots(&self, select: Select) -> Result<usize, Fault> {
         let series = self.read(Query::Points(TreeQuery::whole(select))).await?.points()?.value;
-        let snapshots = |series: &SeriesPoints| series.points.iter().filter(|point| point.total != 0).count();
-        Ok(series.iter().map(snapshots).fold(1, usize::max))
+        Ok(series.iter().map(|series| series.points.len()).fold(1, usize::max))
     }
 }
 

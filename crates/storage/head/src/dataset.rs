@@ -2,8 +2,9 @@
 //!
 //! This is a hot path. Benchmark: `benches/append.rs`.
 
-use flamestore_model::{Annotation, Fault, Fingerprint, Labels, ProfileId, StoredSeries, TimeRange};
+use flamestore_model::{Annotation, Fault, Fingerprint, Labels, ProfileId, ProfileType, StoredSeries, TimeRange};
 use flamestore_pprof::{Group, Normalized, Profile};
+use flamestore_stacks::tables::ROOT;
 use flamestore_stacks::{Interner, Symbols};
 
 use crate::annotations::AnnotationLists;
@@ -73,8 +74,9 @@ impl DatasetHead {
         self.interner.seal();
     }
 
-    /// Stores the columns and groups listed in `stored` as one profile per label set. Zero values are dropped. A series
-    /// with only zeros gets no profile.
+    /// Stores the columns and groups listed in `stored` as one profile per label set. Zero values are dropped, and a
+    /// series with only zeros gets no profile. The exception is a gauge that is 0 in all series: each gets one sample of 0
+    /// with the empty stack, because its time would otherwise be missing from means.
     ///
     /// Appends are atomic: after an error, queries see nothing of the profile. `Unavailable` means that the head must
     /// be cut first.
@@ -113,6 +115,7 @@ impl DatasetHead {
         let mut of_this_group: Vec<SamplesRef> = Vec::new();
         let mut group = None;
         let mut appended = Appended::default();
+        let zero_gauges = zero_gauges(normalized, stored);
         let same_labels = ProfilesByLabels::of(stored);
         for one in same_labels.iter() {
             gathered.clear();
@@ -120,7 +123,12 @@ impl DatasetHead {
                 gather(profile, &normalized.groups[s.group as usize], s.column as usize, &stacks, gathered);
             }
             if gathered.stacks.is_empty() {
-                continue;
+                if !zero_gauges[one.column as usize] {
+                    continue;
+                }
+                gathered.clear();
+                gathered.stacks.push(ROOT);
+                gathered.values.push(0);
             }
             // The sample types of one group usually have the same stacks, so these are stored once.
             if group.replace(one.group) != Some(one.group) {
@@ -161,8 +169,9 @@ struct ProfilesByLabels<'a> {
 struct PendingProfile<'a> {
     labels: &'a Labels,
     fingerprint: Fingerprint,
-    /// The group of the first member.
+    /// The group and the column of the first member.
     group: u32,
+    column: u32,
     members: &'a [(Fingerprint, u32)],
 }
 
@@ -185,12 +194,29 @@ impl<'a> ProfilesByLabels<'a> {
             .chunk_by(|a, b| a.0 == b.0 && of(a.1).labels == of(b.1).labels)
             .map(|members| {
                 let (fingerprint, first) = members[0];
-                PendingProfile { labels: &of(first).labels, fingerprint, group: of(first).group, members }
+                let StoredSeries { labels, group, column } = of(first);
+                PendingProfile { labels, fingerprint, group: *group, column: *column, members }
             })
             .collect();
         all.sort_by_key(|one| (one.group, one.members[0].1));
         all.into_iter()
     }
+}
+
+/// Returns for each column whether it is a gauge that is 0 in all stored series.
+fn zero_gauges(normalized: &Normalized, stored: &[StoredSeries]) -> Vec<bool> {
+    let profile = &normalized.profile;
+    let mut has_value = vec![false; profile.sample_types.len()];
+    let mut labels_of_columns = vec![None; profile.sample_types.len()];
+    for series in stored {
+        let column = series.column as usize;
+        let rows = &normalized.groups[series.group as usize].rows;
+        has_value[column] = has_value[column] || rows.iter().any(|row| profile.values_of(*row as usize)[column] != 0);
+        labels_of_columns[column] = Some(&series.labels);
+    }
+    let is_gauge = |labels: &Labels| ProfileType::of(labels).is_some_and(|it| it.is_gauge());
+    let columns = labels_of_columns.into_iter().zip(has_value);
+    columns.map(|(labels, has_value)| !has_value && labels.is_some_and(is_gauge)).collect()
 }
 
 /// Adds the rows of a group that have a value in the column.

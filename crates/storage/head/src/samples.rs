@@ -9,7 +9,7 @@ use crate::arena::{Arena, At};
 pub struct Samples<'a> {
     /// Ids in the dataset's [`flamestore_stacks::StackTree`].
     pub stacks: &'a [u32],
-    /// Never 0.
+    /// Never 0, except in the only sample of a gauge at 0.
     pub values: Values<'a>,
     /// 0 means none. Empty if no sample of the profile has a span.
     pub span_ids: &'a [u64],

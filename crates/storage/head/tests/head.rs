@@ -416,6 +416,27 @@ fn zeros_and_series_of_zeros_are_dropped() {
 }
 
 #[test]
+fn a_gauge_that_is_zero_in_all_series_is_stored_without_stacks() {
+    const HEAP: &str = "memory:inuse_space:bytes:space:bytes";
+    let mut head = DatasetHead::new("checkout");
+    for (time_nanos, first_value) in [(1, 100), (2, 0)] {
+        let groups = vec![vec![row(&[1], [first_value, 4])], vec![row(&[2], [0, 4])]];
+        let push = Push { time_nanos, id: 1, pod: 0, groups };
+        let mut stored = push.stored();
+        for series in stored.iter_mut().filter(|series| series.column == 0) {
+            series.labels = Labels::from_pairs([("__profile_type__", HEAP), ("route", &series.group.to_string())]);
+        }
+        head.append(&push.normalized(), time_nanos, id(1), &stored).unwrap();
+    }
+    let query = TreeQuery::whole(Select { profile_type: ProfileType::parse(HEAP).ok(), ..of_type(0) });
+    let points = head.points(&query).into_iter().flat_map(|series| series.points);
+    let mut totals = Vec::from_iter(points.map(|point| (point.time_nanos, point.total)));
+    totals.sort_unstable();
+    assert_eq!(totals, [(1, 100), (2, 0), (2, 0)]);
+    assert_eq!(tree(&head, &query).self_values(), [0, 100]);
+}
+
+#[test]
 fn a_span_keeps_only_its_samples() {
     let mut rows = vec![row(&[1], [1, 1]), row(&[1], [10, 1]), row(&[2], [100, 1])];
     rows[0].span = 7;

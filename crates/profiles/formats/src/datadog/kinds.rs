@@ -1,11 +1,11 @@
 //! The profiles that the columns of Datadog's files become. The table of meanings knows the names of those columns.
 
-use flamestore_model::ProfileType;
 use flamestore_model::meaning::Meaning;
 use flamestore_model::meaning::table::{
     ALLOCATED_BYTES, ALLOCATED_OBJECTS, ALLOCATION_SAMPLES, BLOCK_COUNT, BLOCK_TIME, BYTES_IN_USE, CPU_TIME,
     EXCEPTIONS, GOROUTINES, LEAKED_GOROUTINES, MUTEX_COUNT, MUTEX_TIME, OBJECTS_IN_USE, WALL_TIME,
 };
+use flamestore_model::{ProfileType, QuantityKind};
 
 /// Only the profiler for Python has it.
 pub(super) const PYTHON_COLUMN: &str = "lock-acquire-wait";
@@ -93,6 +93,12 @@ pub(super) const KINDS: [Kind; 8] = [
         columns: &[Column { name: "samples", unit: "count", meanings: &[&EXCEPTIONS] }],
     },
 ];
+
+impl Column {
+    pub(super) fn is_gauge(&self) -> bool {
+        self.meanings.iter().all(|meaning| meaning.kind == QuantityKind::Level)
+    }
+}
 
 impl Kind {
     /// Returns the column that stores a sample type of a part of a form, if this kind has one.

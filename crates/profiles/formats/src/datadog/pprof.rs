@@ -149,12 +149,18 @@ impl SentColumns {
         self.rows().filter(|row| row[index] > 0).count()
     }
 
-    /// Returns the columns of a kind that have values, in its order, each with its position in the file.
+    /// Returns the columns of a kind that have values, in its order, each with its position in the file. A file of only that kind
+    /// keeps its gauges at 0, too. One of several kinds may have columns that its profiler does not measure.
     fn columns_of(&self, kind: &Kind, part_name: &str) -> Vec<(&'static Column, usize)> {
         let stored_as = Vec::from_iter(self.types.iter().map(|(name, unit)| kind.column_for(part_name, name, unit)));
+        let is_only_kind = stored_as.iter().all(Option::is_some);
         let index_of = |column: &Column| {
             let is_it = |index: usize| stored_as[index].is_some_and(|stored| stored.name == column.name);
-            (0..self.types.len()).find(|index| is_it(*index) && self.count_values(*index) > 0)
+            let with_values = (0..self.types.len()).find(|index| is_it(*index) && self.count_values(*index) > 0);
+            if with_values.is_none() && is_only_kind && column.is_gauge() {
+                return (0..self.types.len()).find(|index| is_it(*index));
+            }
+            with_values
         };
         kind.columns.iter().filter_map(|column| Some((column, index_of(column)?))).collect()
     }

@@ -103,6 +103,22 @@ fn counters_since_the_start_of_a_process_are_left_out() {
     assert_eq!(read.notes.to_string(), "1 events or samples without a profile type (alloc_space)");
 }
 
+#[test]
+fn a_gauge_without_values_is_kept_only_in_a_file_of_one_kind() {
+    for (other_type, expected) in [(("alloc_space", "bytes"), &["inuse_space"][..]), (("cpu-time", "nanoseconds"), &[])]
+    {
+        let mut writer = PprofWriter::new();
+        writer.sample_type(other_type.0, other_type.1);
+        writer.sample_type("inuse_space", "bytes");
+        let mut stored = Vec::new();
+        for raw in upload("delta-heap.pprof", writer.finish(), DecodeLimits::default()).profiles {
+            let profile = flamestore_pprof::decode(&raw.pprof, 0).unwrap();
+            stored.extend(profile.sample_types.iter().map(|column| profile.str(column.kind).to_owned()));
+        }
+        assert_eq!(stored, expected);
+    }
+}
+
 /// Has one sample, whose values count from 1.
 fn with_types(types: &str, frame: &str) -> Vec<u8> {
     let mut writer = PprofWriter::new();

@@ -23,12 +23,12 @@ pub(crate) struct PprofHead<'a> {
 }
 
 impl Stacks {
-    /// Returns the pprof of all stacks with a value, or `None` if there are none.
+    /// Returns the pprof of all stacks with a value, or `None` if there are none. A gauge is then 0, and has a pprof.
     ///
     /// Errors: `Invalid` if it has too many samples or bytes to be read and reduced.
     pub(crate) fn to_pprof(&self, head: &PprofHead<'_>, caps: &DecodeLimits) -> Result<Option<Bytes>, Fault> {
         let samples = self.valued().count();
-        if samples == 0 && !self.is_full {
+        if samples == 0 && !self.is_full && !head.tree_type.is_gauge() {
             return Ok(None);
         }
         if samples > or_unlimited(caps.max_samples) {
