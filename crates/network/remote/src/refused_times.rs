@@ -43,8 +43,7 @@ impl RefusedTimes {
         ranges.retain(|known| {
             let is_joined = known.overlaps(range);
             if is_joined {
-                range.from_nanos = range.from_nanos.min(known.from_nanos);
-                range.to_nanos = range.to_nanos.max(known.to_nanos);
+                range = range.span(*known);
             }
             !is_joined
         });
