@@ -18,8 +18,10 @@ fn refuse(server: &Server, parameters: &str) {
 #[test]
 fn no_condition_is_decided_in_a_range_with_a_refusal_even_if_no_profile_follows() {
     let fleet = Fleet::start();
-    for name in ["app.cpu{version=1}", "app.cpu{version=2}", "other.cpu{version=1}", "other.cpu{version=2}"] {
-        fleet.push(name, 0..10, STACKS);
+    for (service, team) in [("app", "a"), ("other", "b")] {
+        for version in [1, 2] {
+            fleet.push(&format!("{service}.cpu{{team={team},version={version}}}"), 0..10, STACKS);
+        }
     }
     assert_eq!(run(&fleet.server, &["refusals"]).text(), "no refusals\n");
     refuse(&fleet.server, &format!("name=app.cpu&format=folded&from={}&until={}", fleet.time(10), fleet.time(11)));
@@ -42,6 +44,9 @@ fn no_condition_is_decided_in_a_range_with_a_refusal_even_if_no_profile_follows(
     diff_of(r#"service_name=~"ap.*""#).failed(9, "the server has refused profiles");
     diff_of(r#"service_name!="other""#).failed(9, "the server has refused profiles");
     diff_of(r#"service_name=~"oth.*""#).text();
+    diff_of(r#"team="a""#).failed(9, "the server has refused profiles");
+    diff_of(r#"team="b""#).text();
+    assert!(fleet.run(0..12, &["query", "{}", "-o", "json"]).text().contains("refused-profiles"));
     assert!(fleet.run(0..12, &["query", "app", "-o", "json"]).text().contains("refused-profiles"));
     let grafana = fleet.server.client().with_header("user-agent", "Grafana/13.0.0");
     let [start, end] = [0, 12].map(|minute| fleet.time(minute) * 1000);

@@ -1,15 +1,15 @@
 //! Reads for one request: from one snapshot, for all its tenants, and only what their limits let them see.
 
-use std::slice;
+mod selection_marks;
+
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::{slice, vec};
 
 use flamestore_contract::{
     Answer, AnswerPart, AnswerSender, AnswerStream, MergeLimits, QuantityQuery, Query, QueryResult, Reader, combine,
     produce, whole,
 };
-use flamestore_model::labels::names::SERVICE_NAME;
-use flamestore_model::marks::Mark;
 use flamestore_model::selector::visible_series;
 use flamestore_model::short_types::TypePart;
 use flamestore_model::{
@@ -23,6 +23,7 @@ use crate::limits::{QueryLimits, TenantLimits};
 use crate::profilers::{Contested, Decisions};
 use crate::pseudo_labels::RealLabels;
 use crate::request::{AnyRequest, AnyResponse};
+use selection_marks::SelectionMarks;
 
 /// Maximum number of tenants that one query reads concurrently.
 const MAX_FAN_OUT: usize = 16;
@@ -50,6 +51,8 @@ pub struct Session {
 pub(crate) struct Results<'a> {
     queries: slice::Iter<'a, Query>,
     parts: AnswerStream<'a>,
+    /// One for each remaining query. They are read before `parts` starts and holds memory.
+    marks: Option<vec::IntoIter<SelectionMarks>>,
     pub(crate) session: &'a Session,
 }
 
@@ -139,7 +142,7 @@ impl Session {
 
     /// Runs several queries with one read. Only one of their results is in memory at a time.
     pub(crate) fn read_all<'a>(&'a self, queries: &'a [Query]) -> Results<'a> {
-        Results { queries: queries.iter(), parts: self.parts(queries), session: self }
+        Results { queries: queries.iter(), parts: self.parts(queries), marks: None, session: self }
     }
 
     /// Adds each part of a [list](Query::is_list) to `sum`, so the list need not fit into memory.
@@ -301,18 +304,6 @@ impl Session {
         Ok(())
     }
 
-    /// Marks the quantities of a selector with a condition on the service. Others have only the marks of their stored profiles,
-    /// because any service could have had their labels.
-    fn mark_refusals(&self, query: &Query, result: &mut QueryResult) {
-        if let (Query::Quantities(QuantityQuery { points, steps, .. }), QueryResult::Quantities(sum)) = (query, result)
-            && points.select.selector.matchers.iter().any(|matcher| matcher.name == SERVICE_NAME)
-        {
-            let mut services = self.limits.refused_services(steps.range);
-            services.retain(|service| points.select.selector.admits(SERVICE_NAME, service));
-            sum.mark_services(Mark::REFUSED_PROFILES, &services);
-        }
-    }
-
     pub(crate) fn note_truncation(&self, is_truncated: bool) {
         if is_truncated {
             self.report.add(Reads::default(), &Missing::Stacks.into());
@@ -322,10 +313,14 @@ impl Session {
 
 impl Results<'_> {
     pub(crate) async fn next(&mut self) -> Result<Answer<QueryResult>, Fault> {
+        if self.marks.is_none() {
+            self.marks = Some(Box::pin(self.session.selection_marks(self.queries.as_slice())).await?.into_iter());
+        }
+        let marks = self.marks.as_mut().and_then(Iterator::next).unwrap_or_default();
         match self.queries.next() {
             Some(query) if has_range(query) => {
                 let mut answer = whole(query, &mut self.parts, self.session.max_bytes).await?;
-                self.session.mark_refusals(query, &mut answer.value);
+                marks.add_to(&mut answer.value);
                 self.session.note_truncation(answer.completeness.lacks(&Missing::Stacks));
                 Ok(answer)
             }
