@@ -476,6 +476,17 @@ fn go_heap(vdso_address: u64, minute: i64) -> Vec<u8> {
     out.sample_type("alloc_space", "bytes");
     out.sample_type("inuse_space", "bytes");
     out.period("space", "bytes", 1);
+    go_file(out, vdso_address, minute, &[2000 * minute, 1000 * minute])
+}
+
+fn go_goroutines(vdso_address: u64, minute: i64, count: i64) -> Vec<u8> {
+    let mut out = PprofWriter::new();
+    out.sample_type("goroutine", "count");
+    out.period("goroutine", "count", 1);
+    go_file(out, vdso_address, minute, &[count])
+}
+
+fn go_file(mut out: PprofWriter, vdso_address: u64, minute: i64, values: &[i64]) -> Vec<u8> {
     out.time_nanos(LONG_AGO + minute * 60 * SECOND);
     let [name, file, vdso] = ["main.hold", "main.go", "[vdso]"].map(|text| out.string(text));
     let mapping = Mapping {
@@ -489,8 +500,19 @@ fn go_heap(vdso_address: u64, minute: i64) -> Vec<u8> {
     out.mapping(&mapping, vdso, 0);
     let function = out.function(name, name, file, 1);
     let location = out.location(0, 0, &[(function, 2)], false);
-    out.sample(&[location], &[2000 * minute, 1000 * minute], &[]);
+    out.sample(&[location], values, &[]);
     out.finish()
+}
+
+#[test]
+fn the_goroutines_of_a_process_have_their_mean_and_processes_add_up() {
+    let desk = Desk::new();
+    for (minute, count) in [(1, 100), (2, 400), (3, 100)] {
+        desk.write(&format!("a{minute}.pb"), &go_goroutines(0x7000, minute, count));
+    }
+    desk.write("b.pb", &go_goroutines(0x9000, 4, 50));
+    let answer = desk.run(&["query", "./a3.pb", "./b.pb", "./a1.pb", "./a2.pb", "-o", "json"]).json();
+    assert_eq!(answer["quantity"]["mean"].as_f64().map(f64::round), Some(200.0 + 50.0));
 }
 
 #[test]

@@ -1,5 +1,5 @@
 //! Gives merged files their labels and times. Successive files of a Go process become one series, so that the server counts their
-//! allocations once, and does not add up their live heaps.
+//! allocations once, and does not add up their live heaps or goroutines.
 
 use flamestore_model::senders::INTERVAL_LABEL;
 
@@ -30,7 +30,7 @@ pub(super) fn place(files: &[LocalFile]) -> Vec<Placed<'_>> {
             // Without it, equal files would count as one and its retry.
             labels.push(("file".to_owned(), format!("{}: {}", number + 1, process[0].base_name())));
         }
-        if span_ms > LONE_PROFILE_MS && process.len() == 1 && process[0].assumed.cumulative {
+        if span_ms > LONE_PROFILE_MS && process.len() == 1 && process[0].snapshot_nanos().is_some() {
             labels.push((INTERVAL_LABEL.to_owned(), format!("{span_ms}ms")));
         }
         for (at, &file) in process.iter().enumerate() {
@@ -43,7 +43,7 @@ pub(super) fn place(files: &[LocalFile]) -> Vec<Placed<'_>> {
 /// Returns the files of each process, the oldest first.
 fn by_process(files: &[LocalFile]) -> Vec<Vec<&LocalFile>> {
     let mut by_time = Vec::from_iter(files);
-    by_time.sort_by_key(|file| file.counted_until_nanos());
+    by_time.sort_by_key(|file| file.snapshot_nanos());
     let mut processes: Vec<Vec<&LocalFile>> = Vec::new();
     for file in by_time {
         match processes.iter().position(|process| process.last().is_some_and(|last| file.continues(last))) {

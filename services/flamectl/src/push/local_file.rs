@@ -54,14 +54,14 @@ pub(crate) struct LocalFile {
     pub(crate) default_sample_type: String,
     pub(crate) binaries: BTreeSet<UnnamedBinary>,
     pub(crate) assumed: Assumed,
-    since_start: Option<SinceStart>,
+    snapshot: Option<GoSnapshot>,
     /// Whether `pprof -diff_base` has written it.
     is_difference: bool,
     is_incomplete: bool,
 }
 
-/// The counters of a Go process when it wrote a file.
-struct SinceStart {
+/// The state of a Go process when it wrote a file. One of goroutines has no counters.
+struct GoSnapshot {
     time_nanos: i64,
     vdso_address: Option<u64>,
     counters: Counters,
@@ -102,7 +102,7 @@ impl LocalFile {
             default_sample_type: String::new(),
             binaries: BTreeSet::new(),
             assumed: Assumed::default(),
-            since_start: None,
+            snapshot: None,
             is_difference: false,
             is_incomplete: false,
         };
@@ -127,7 +127,9 @@ impl LocalFile {
             file.binaries.extend(unnamed_binaries(&profile));
             file.is_difference |= profile.labels.iter().any(|label| profile.str(label.key) == DIFF_BASE_LABEL);
             file.is_incomplete |= profile.text.windows(INCOMPLETE.len()).any(|text| text == INCOMPLETE);
-            file.since_start = file.assumed.cumulative.then(|| SinceStart {
+            let is_of_goroutines = profile.sample_types.iter().any(|column| profile.str(column.kind) == "goroutine");
+            let is_snapshot = file.assumed.cumulative || (is_of_goroutines && profile.duration_nanos == 0);
+            file.snapshot = is_snapshot.then(|| GoSnapshot {
                 time_nanos: profile.time_nanos,
                 vdso_address: vdso_address(&profile),
                 counters: Counters::of(&mut profile),
@@ -144,15 +146,16 @@ impl LocalFile {
         matches!(self.format, Format::Otlp | Format::OtlpJson)
     }
 
-    /// Returns the time of a file that counts from the start of its process.
-    pub(crate) fn counted_until_nanos(&self) -> Option<i64> {
-        self.since_start.as_ref().map(|counted| counted.time_nanos)
+    /// Returns the time of a file that has the state of a Go process.
+    pub(crate) fn snapshot_nanos(&self) -> Option<i64> {
+        self.snapshot.as_ref().map(|snapshot| snapshot.time_nanos)
     }
 
-    /// Returns whether it is a later file of the same Go process, from which the server would subtract the other.
+    /// Returns whether it is a later file of the same kind and the same Go process.
     pub(crate) fn continues(&self, other: &LocalFile) -> bool {
-        self.since_start.as_ref().zip(other.since_start.as_ref()).is_some_and(|(own, earlier)| {
+        self.snapshot.as_ref().zip(other.snapshot.as_ref()).is_some_and(|(own, earlier)| {
             own.time_nanos > earlier.time_nanos
+                && self.assumed.cumulative == other.assumed.cumulative
                 && own.vdso_address == earlier.vdso_address
                 && own.counters.continue_from(&earlier.counters)
         })
