@@ -509,6 +509,43 @@ paths:
           content: { application/json: { schema: { $ref: "#/components/schemas/AcceptanceReport" } } }
         "404": { $ref: "#/components/responses/Error" }
         default: { $ref: "#/components/responses/Error" }
+  /api/v1/demo:
+    get:
+      operationId: demo
+      tags: [ui]
+      summary: Show whether the tenant has the demo of the web UI
+      responses:
+        "200": { $ref: "#/components/responses/Demo" }
+        default: { $ref: "#/components/responses/Error" }
+    post:
+      operationId: startDemo
+      tags: [ui]
+      summary: Start or continue the load of the demo
+      description: |
+        If the tenant has a demo, this returns it. The web UI then pushes the profiles that are missing, with the id as the label `flamestore_demo`.
+      parameters:
+        - { name: until, in: query, required: true, description: The end of a new demo in Unix milliseconds., schema: { type: integer }, example: 1700000000000 }
+      responses:
+        "200": { $ref: "#/components/responses/Demo" }
+        default: { $ref: "#/components/responses/Error" }
+    delete:
+      operationId: forgetDemo
+      tags: [ui]
+      summary: Remove the findings of the demo, and allow a new one
+      description: |
+        It deletes no profiles. Once those are deleted, the next evaluation does the same.
+      responses:
+        "200": { $ref: "#/components/responses/Demo" }
+        default: { $ref: "#/components/responses/Error" }
+  /api/v1/demo/findings:
+    post:
+      operationId: finishDemo
+      tags: [ui]
+      summary: End the load of the demo, and store its findings
+      responses:
+        "200": { $ref: "#/components/responses/Demo" }
+        "404": { $ref: "#/components/responses/Error" }
+        default: { $ref: "#/components/responses/Error" }
   /api/v1/deploys:
     get:
       operationId: deploys
@@ -1784,6 +1821,20 @@ components:
     ErrorId: { description: An id of errors.md., schema: { type: string } }
     RetryAfter: { description: Seconds; present if a retry can succeed., schema: { type: integer } }
   responses:
+    Demo:
+      description: The demo of the tenant. Without one, the object is empty.
+      content:
+        application/json:
+          schema:
+            type: object
+            properties:
+              demo:
+                type: object
+                required: [id, untilMs, isLoaded]
+                properties:
+                  id: { type: string }
+                  untilMs: { type: integer, description: The end of its profiles. }
+                  isLoaded: { type: boolean, description: "All profiles have arrived, and the findings are stored." }
     Stored:
       description: The profiles are synced to disk, and with an object store uploaded to the WAL archive. A retry gets the same response.
       headers:

@@ -146,19 +146,52 @@ fn a_finding_can_be_accepted_and_is_deleted_with_its_profiles() {
     until("the deletion", || is(0, Ok(fs::read_dir(&settings).map_or(0, Iterator::count) as i64)));
 }
 
+/// Returns the demo of the answer.
+fn post_demo(client: &Client, path: &str) -> Value {
+    let (status, body) = client.post(path, "text/plain", &[], b"").unwrap();
+    assert_eq!(status, 200, "{body}");
+    serde_json::from_str::<Value>(&body).unwrap()["demo"].take()
+}
+
 #[test]
-fn the_demo_is_analysed_on_request_but_not_watched() {
+fn a_tenant_has_one_demo_whose_findings_are_stored_and_alert_nobody() {
     let server = Server::start(&[EVERY_SECOND]);
     let client = server.client();
     let end = now();
-    let marked = "demo-catalog%2Cflamestore_demo%3D1";
-    push_service(&client, marked, end, 1, -52..-30);
-    push_service(&client, marked, end, 2, -30..-16);
+    let demo = post_demo(&client, &format!("/api/v1/demo?until={end}000"));
+    assert_eq!((&demo["untilMs"], &demo["isLoaded"]), (&json!(end * 1000), &json!(false)));
+    assert_eq!(post_demo(&client, &format!("/api/v1/demo?until={}000", end - 60)), demo);
+    let marked = format!("demo-catalog%2Cflamestore_demo%3D{}", demo["id"].as_str().unwrap());
+    push_service(&client, &marked, end, 1, -38..-16);
+    push_service(&client, &marked, end, 2, -16..0);
     push(&client, end, 1, -3..-2);
-    assert!(client.get("/api/v1/regressions").unwrap().contains(r#""function":"encode""#));
+    assert_eq!(post_demo(&client, "/api/v1/demo/findings")["isLoaded"], true);
+    assert_eq!(only_finding(&client, "open")["function"], "encode");
+
     await_evaluation(&client);
-    let stored = current(&client).unwrap().to_string();
-    assert!(stored.contains("checkout") && !stored.contains("demo-catalog"), "{stored}");
+    let services = json!({"judged": 1, "notJudged": 1, "notJudgedNames": ["checkout"]});
+    assert_eq!(current(&client).unwrap()["services"], services);
+    assert!(!client.get("/metrics").unwrap().contains("flamestore_regression_cost{"));
+    assert_eq!(accept(&client, &json!({"service": "demo-catalog"})), 200);
+    only_finding(&client, "accepted");
+
+    let deletion = "/api/v1/delete?query=demo-catalog&from=now-2h&until=now";
+    assert_eq!(client.post(deletion, "text/plain", &[], b"").unwrap().0, 202);
+    until("the end of the demo", || is(1, Ok(i64::from(client.get("/api/v1/demo")? == "{}"))));
+    assert_eq!(current(&client).unwrap()["regressions"], json!([]));
+    assert_ne!(post_demo(&client, &format!("/api/v1/demo?until={end}000"))["id"], demo["id"]);
+}
+
+#[test]
+fn a_service_is_judged_as_soon_as_its_older_profiles_arrive() {
+    let server = Server::start(&[EVERY_SECOND, "-validation.reject-older-than=0"]);
+    let client = server.client();
+    let end = now();
+    push(&client, end, 1, -5..0);
+    await_evaluation(&client);
+    assert_eq!(current(&client).unwrap()["services"]["notJudgedNames"], json!(["checkout"]));
+    push(&client, end, 1, -100..-5);
+    until("the judgement", || is(1, Ok(current(&client)?["services"]["judged"].as_i64().unwrap_or(0))));
 }
 
 #[test]

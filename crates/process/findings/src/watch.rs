@@ -3,6 +3,7 @@
 
 mod advice;
 mod alerts;
+mod demo;
 mod evaluate;
 mod gauges;
 mod routes;
@@ -174,7 +175,7 @@ impl TenantJob for Watch {
         let max_screens = of_process.saturating_sub(of_others) / 4 * 3;
         let result = self.evaluate(tenant, &mut screens, max_screens).await;
         self.screens.lock().insert(tenant.clone(), screens);
-        result
+        result.and(self.forget_empty_demo(tenant).await)
     }
 
     fn keep_only(&self, owned: &BTreeSet<TenantId>) {

@@ -13,13 +13,14 @@ use flamestore_analysis::regressions::{
 };
 use flamestore_analysis::{Caller, Queriers};
 use flamestore_detect::{BASELINE_MS, PreCheck};
-use flamestore_model::{Completeness, Fault, FaultId, Matcher, Missing, QuantityKind, TenantId};
+use flamestore_model::{Completeness, Fault, FaultId, Matcher, Missing, QuantityKind, Selector, TenantId};
 use flamestore_report::current::WatchedServices;
 use flamestore_report::regressions::{Regression, is_lock_time};
 use flamestore_server::Context;
 use flamestore_tasks::Pacing;
 use futures::future::join_all;
 
+use super::demo::DEMO_LABEL;
 use super::state::{Observation, Tracked, has_ended};
 use crate::link::link;
 use crate::metrics::RegressionMetrics;
@@ -37,9 +38,6 @@ const BATCH_SERVICES: usize = 100;
 
 /// Maximum number of stored names of services that are not judged.
 const MAX_NAMED_SERVICES: usize = 20;
-
-/// The profiles of the web UI's demo have this label. They are not watched, so that their incidents alert nobody.
-const DEMO_LABEL: &str = "flamestore_demo";
 
 /// A subject as findings name it.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -170,6 +168,7 @@ impl<'a> Evaluation<'a> {
         self.further_measures =
             subjects.iter().filter(|(_, it)| it.is_further_measure).map(|(key, _)| key.clone()).collect();
         screens.retain(|key, _| is_partial || subjects.contains_key(key));
+        self.notice_baselines(screens).await;
         self.add_screens(screens, max_screens, &subjects).await;
         let mut watched: Vec<_> = subjects.iter().filter(|(key, _)| screens.contains_key(*key)).collect();
         watched.sort_by_key(|(key, _)| &key.profile_type);
@@ -312,6 +311,21 @@ impl<'a> Evaluation<'a> {
         Ok((keyed.collect(), caller.report.lacks_data()))
     }
 
+    /// Ends the wait of the services that have a baseline by now, also if older profiles were sent later.
+    async fn notice_baselines(&self, screens: &mut Screens) {
+        let waits = |screened: &Screened| screened.judged_from_ms.is_some_and(|from_ms| from_ms > self.until_ms);
+        if !screens.values().any(waits) {
+            return;
+        }
+        let with_baseline = self.services_older_than(PreCheck::JUDGED_HISTORY_MS).await.unwrap_or_default();
+        for (key, screened) in screens {
+            if waits(screened) && with_baseline.contains(&key.service) {
+                screened.judged_from_ms = None;
+                screened.due.get_or_insert(Due::CatchUp);
+            }
+        }
+    }
+
     /// Adds a screen for each new subject. One with a history also needs an analysis.
     async fn add_screens(
         &mut self,
@@ -395,14 +409,15 @@ impl<'a> Evaluation<'a> {
         self.context.metrics.get::<RegressionMetrics>().analyses_total.with([reason.label()]).inc();
         let caller = self.caller();
         let until_ms = self.until_ms;
-        let request =
-            AnalyseRequest { subject: subject.clone(), from_ms: until_ms - ANALYSED_MS, until_ms, with_notices: true };
-        let mut candidates = caller.run(request).await?;
-        for Candidate { regression, .. } in &mut candidates {
-            regression.is_notice |= subject.is_further_measure;
-            regression.link = link(&self.context.config.external_url, regression, &[]);
-        }
-        if_complete(&caller.report.completeness(), candidates)
+        let request = AnalyseRequest {
+            subject: subject.clone(),
+            selector: Selector::default(),
+            from_ms: until_ms - ANALYSED_MS,
+            until_ms,
+            with_notices: true,
+        };
+        let found = candidates(self.context, &caller, request).await?;
+        if_complete(&caller.report.completeness(), found)
     }
 
     async fn recheck(&self, subject: &Subject, tracked: &Tracked) -> Result<Option<Observation>, Fault> {
@@ -421,6 +436,21 @@ impl<'a> Evaluation<'a> {
         Ok((!is_partial && !then.keys().any(|other| key.covers(other)))
             .then(|| Observation::Deleted { id: tracked.regression.id.clone() }))
     }
+}
+
+/// Analyses a subject, and returns its regressions as they are stored.
+pub(super) async fn candidates(
+    context: &Context,
+    caller: &Caller,
+    request: AnalyseRequest,
+) -> Result<Vec<Candidate>, Fault> {
+    let is_further_measure = request.subject.is_further_measure;
+    let mut candidates = caller.run(request).await?;
+    for Candidate { regression, .. } in &mut candidates {
+        regression.is_notice |= is_further_measure;
+        regression.link = link(&context.config.external_url, regression, &[]);
+    }
+    Ok(candidates)
 }
 
 /// Partial data may be complete at the next evaluation. A truncated tree stays so, and is therefore an error.

@@ -15,6 +15,7 @@ use flamestore_server::Context;
 use serde::Deserialize;
 
 use super::advice::is_recent;
+use super::demo::{self, StoredDemo};
 use super::state::{Findings, Tracked};
 use super::{Watch, document};
 
@@ -24,6 +25,7 @@ pub fn routes(watch: Arc<Watch>) -> HttpRoutes {
     HttpRoutes::new()
         .get("/api/v1/regressions/current", Access::Read, list)
         .post("/api/v1/regressions/accept", Access::Edit, accept)
+        .merge(demo::routes())
         .with_state(watch)
 }
 
@@ -45,7 +47,13 @@ async fn stored(context: &Context, tenant: &TenantId) -> Result<Findings, Fault>
     if !context.config.regressions.enabled {
         return Ok(Findings::default());
     }
-    document(&context.bucket()?, &EditLocks::default(), tenant).read().await
+    let bucket = context.bucket()?;
+    let locks = EditLocks::default();
+    let of_services = document(&bucket, &locks, tenant);
+    let of_demo = demo::document(&bucket, &locks, tenant);
+    let (mut findings, demo) = tokio::try_join!(of_services.read::<Findings>(), of_demo.read::<StoredDemo>())?;
+    demo.add_to(&mut findings, context.clock.now_millis());
+    Ok(findings)
 }
 
 /// Returns the response of `/api/v1/regressions/current`.
@@ -103,7 +111,7 @@ impl Acceptance {
             && wanted.into_iter().zip(found).all(|(wanted, found)| wanted.as_ref().is_none_or(|value| value == found))
     }
 
-    fn apply(&self, findings: &mut Findings, by: Option<&str>, now_ms: i64) -> Result<Vec<Tracked>, Fault> {
+    fn apply(&self, findings: &mut Findings, by: Option<&str>, now_ms: i64) -> Vec<Tracked> {
         let mut selected = Vec::new();
         for tracked in findings.tracked.iter_mut().filter(|tracked| self.selects(&tracked.regression)) {
             match self.undo {
@@ -112,13 +120,10 @@ impl Acceptance {
             }
             selected.push(tracked.clone());
         }
-        if selected.is_empty() {
-            let message = "no open or accepted finding matches: /api/v1/regressions/current lists those that the \
-                           continuous evaluation has found so far";
-            return Err(Fault::new(Kind::NotFound, message));
+        if !selected.is_empty() {
+            findings.sort();
         }
-        findings.sort();
-        Ok(selected)
+        selected
     }
 }
 
@@ -130,8 +135,16 @@ async fn accept(State(watch): State<Arc<Watch>>, tenants: Tenants, requester: Re
         let acceptance = Acceptance::parse(&body)?;
         let now_ms = watch.context.clock.now_millis();
         let bytes_per_hour = watch.context.overrides.of(tenant).max_settings_bytes_per_hour;
+        let limit = WriteLimit { bytes_per_hour, now_ms };
         let change = |findings: &mut Findings| acceptance.apply(findings, requester.name().as_deref(), now_ms);
-        let selected = watch.document(tenant).edit_within(WriteLimit { bytes_per_hour, now_ms }, change).await?;
+        let mut selected = watch.document(tenant).edit_within(limit, |findings| Ok(change(findings))).await?;
+        let change_demo = |demo: &mut StoredDemo| Ok(demo.findings_mut().map(change).unwrap_or_default());
+        selected.extend(watch.demo_document(tenant).edit_within(limit, change_demo).await?);
+        if selected.is_empty() {
+            let message = "no open or accepted finding matches: /api/v1/regressions/current lists those that the \
+                           continuous evaluation has found so far";
+            return Err(Fault::new(Kind::NotFound, message));
+        }
         Ok::<_, Fault>((acceptance.undo, selected))
     };
     match answer.await {

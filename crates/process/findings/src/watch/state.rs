@@ -206,7 +206,7 @@ impl Tracked {
         self.closed_at_ms = self.closed_at_ms.map(|closed_ms| closed_ms.min(now_ms));
     }
 
-    fn has_expired(&self, now_ms: i64) -> bool {
+    pub(super) fn has_expired(&self, now_ms: i64) -> bool {
         let age_ms = now_ms.saturating_sub(self.confirmed_at_ms.max(self.closed_at_ms.unwrap_or(i64::MIN)));
         match self.regression.state {
             RegressionState::Resolved => age_ms > KEEP_RESOLVED_MS,

@@ -66,6 +66,9 @@ pub enum ScreenOutcome {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct AnalyseRequest {
     pub subject: Subject,
+    /// Narrows the profiles of the subject.
+    #[serde(default)]
+    pub selector: Selector,
     pub from_ms: i64,
     pub until_ms: i64,
     /// Always true. Without it, a querier of version 0.7 leaves notices out.
@@ -173,9 +176,9 @@ impl Session {
     }
 
     pub(crate) async fn analyse(&self, request: AnalyseRequest) -> Result<Vec<Candidate>, Fault> {
-        let AnalyseRequest { subject, from_ms, until_ms, .. } = request;
+        let AnalyseRequest { subject, selector, from_ms, until_ms, .. } = request;
         let history =
-            self.history(&subject, &RegressionRequest::everything(from_ms, until_ms), BASELINE_MS, None).await?;
+            self.history(&subject, &RegressionRequest { selector, from_ms, until_ms }, BASELINE_MS, None).await?;
         let rebuilds = history.rebuilds(from_ms, until_ms).await?;
         let Described { mut found, notices_error, .. } =
             history.regressions(rebuilds.as_ref(), from_ms, until_ms).await?;
