@@ -6,6 +6,7 @@
 mod file;
 mod http;
 mod id;
+mod name;
 mod quota;
 mod rendered;
 
@@ -31,7 +32,7 @@ use flamestore_proto::querier::v1::FunctionOrigin;
 use flamestore_report::lines::LineReport;
 use flamestore_rpc::{request_budget, to_status};
 use flamestore_tasks::blocking;
-use futures::TryStreamExt;
+use futures::{StreamExt, TryStreamExt, stream};
 use serde::{Deserialize, Serialize};
 use tonic::{Request, Response, Status};
 
@@ -46,6 +47,8 @@ use crate::settings::tenant_of;
 pub const MAX_FILE_BYTES: usize = 32 << 20;
 /// Maximum number of files in a list, unless `max_adhoc_profiles` is larger. Older files are omitted.
 pub const MAX_LISTED: usize = 1_000;
+/// Number of names that a list reads at the same time.
+const CONCURRENT_NAMES: usize = 32;
 
 /// The service for uploaded files of all tenants. Cheap to clone.
 #[derive(Clone)]
@@ -66,6 +69,7 @@ pub struct AdHocParts {
 /// The JSON of an uploaded file in the bucket.
 #[derive(Debug, Serialize, Deserialize)]
 struct Stored {
+    /// It comes first, so that a list need not read the file.
     name: String,
     uploaded_at_ms: i64,
     /// Base64.
@@ -192,18 +196,21 @@ impl AdHocRpc {
 
     /// Lists the uploaded files, the newest first.
     async fn list(&self, tenant: &TenantId) -> Result<Vec<wire::AdHocProfilesProfileMetadata>, Fault> {
-        let objects = self.objects(tenant).await?;
-        let mut found: Vec<_> = objects
-            .iter()
-            .filter_map(|object| {
-                let id = object.key.rsplit('/').next()?;
-                let (uploaded_at, name) = id::read(id)?;
-                Some(wire::AdHocProfilesProfileMetadata { id: id.to_owned(), name: name.to_owned(), uploaded_at })
-            })
-            .collect();
-        found.sort_unstable_by(|a, b| b.id.cmp(&a.id));
-        found.truncate(MAX_LISTED.max(self.parts.overrides.of(tenant).max_adhoc_profiles as usize));
-        Ok(found)
+        let mut objects = self.objects(tenant).await?;
+        objects.sort_unstable_by(|a, b| b.key.cmp(&a.key));
+        objects.truncate(MAX_LISTED.max(self.parts.overrides.of(tenant).max_adhoc_profiles as usize));
+        let entries = Vec::from_iter(objects.iter().map(|object| self.entry(object)));
+        let entries: Vec<_> = stream::iter(entries).buffered(CONCURRENT_NAMES).collect().await;
+        Ok(entries.into_iter().flatten().collect())
+    }
+
+    /// Returns `None` for an object that is no upload.
+    async fn entry(&self, object: &Object) -> Option<wire::AdHocProfilesProfileMetadata> {
+        let id = object.key.rsplit('/').next()?;
+        let (uploaded_at, name_in_id) = id::read(id)?;
+        let stored = if id::may_lack_letters(id) { name::read(&self.parts.bucket, object).await } else { None };
+        let name = stored.unwrap_or_else(|| name_in_id.to_owned());
+        Some(wire::AdHocProfilesProfileMetadata { id: id.to_owned(), name, uploaded_at })
     }
 
     async fn diff(
@@ -401,6 +408,16 @@ mod tests {
         let diff = service.diff(&tenant, request, &RequestBudget::default()).await.unwrap();
         assert!(diff.flamebearer_profile.contains(r#""leftTicks":3"#), "{}", diff.flamebearer_profile);
         assert_eq!(diff.functions.unwrap().total_functions, 3);
+    }
+
+    #[tokio::test]
+    async fn a_listed_name_keeps_its_letters() {
+        for name in ["Größe 测试 (v1.2) #3.folded", "a_b.txt", "\"quoted\"\\", &"n".repeat(255)] {
+            let service = service();
+            let tenant = TenantId::parse("a").unwrap();
+            service.upload(&tenant, file(name, "a 1"), &RequestBudget::default()).await.unwrap();
+            assert_eq!(service.list(&tenant).await.unwrap()[0].name, name);
+        }
     }
 
     #[tokio::test]

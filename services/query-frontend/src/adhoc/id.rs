@@ -19,6 +19,11 @@ pub(crate) fn read(id: &str) -> Option<(i64, &str)> {
     Some((Ulid::from_string(ulid).ok()?.timestamp_ms() as i64, name.strip_prefix('-')?))
 }
 
+/// Whether [`make`] may have replaced or cut a part of the name.
+pub(crate) fn may_lack_letters(id: &str) -> bool {
+    id.contains('_') || id.len() == MAX_ID_BYTES
+}
+
 /// Whether an id is safe to use in an object key. No file has any other id.
 pub(crate) fn is_valid(id: &str) -> bool {
     (1..=MAX_ID_BYTES).contains(&id.len()) && id.chars().all(is_plain) && !matches!(id, "." | "..")
