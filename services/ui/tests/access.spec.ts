@@ -2,10 +2,9 @@
 
 import { request as ask, createServer, type Server as HttpServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { attention } from './attention';
-import { expect, loaded, test, watch } from './fixtures';
+import { expect, test, watch } from './fixtures';
 import { every, send } from './scenes';
-import { CPU, push, shell, start } from './server';
+import { CPU, start } from './server';
 
 interface Rules {
   /** The path under which the proxy shows the server. */
@@ -94,70 +93,6 @@ test('pages work under the path of a reverse proxy', async ({ browser, server })
   front.server.close();
 });
 
-test('an empty server with default limits loads demo data after an error, shows it to one tenant, and removes it', async ({
-  browser,
-}) => {
-  const server = await start(['-auth.multitenancy-enabled']);
-  const context = await browser.newContext({ baseURL: server.url });
-  const problems = watch(context, server.url, [401, 429, 503]);
-  const page = await context.newPage();
-  const stored: string[] = [];
-  const recordings: string[] = [];
-  page.on('response', (response) => {
-    if (response.url().endsWith('/Push') && response.ok()) stored.push(response.url());
-    if (response.url().endsWith('.gzip')) recordings.push(response.url());
-  });
-  await page.goto('');
-  await page.getByLabel('Tenant', { exact: true }).fill('shop');
-  await page.getByRole('button', { name: 'Continue' }).click();
-  await expect(page.getByRole('heading', { name: 'No profiles yet' })).toBeVisible();
-  await expect(page.locator('pre').first()).toContainText("-H 'X-Scope-OrgID: shop'");
-  await expect(page.locator('.command-line')).toContainText("--tenant 'shop' record --service");
-  expect(recordings).toEqual([]);
-  let pushes = 0;
-  await page.route('**/Push', (route) => {
-    pushes += 1;
-    return pushes === 3 ? route.fulfill({ status: 503, body: 'no upstream' }) : route.continue();
-  });
-  await page.getByRole('button', { name: 'Load demo data' }).click();
-  await expect(page.getByRole('alert')).toContainText(/The demo stopped after 2 of \d+ series: no upstream/);
-  const total = Number(/of (\d+) series/.exec(await page.getByRole('alert').innerText())?.[1]);
-  await page.getByRole('button', { name: 'Try again' }).click();
-  await expect(page.locator('.service')).toHaveCount(6, { timeout: 240_000 });
-  await expect(attention(page)).toContainText('Slower demo-catalog');
-  await expect(page).toHaveURL(/from=now-4\dm$/);
-  expect(stored).toHaveLength(total);
-  await page.goto('?tenant=other');
-  await expect(page.getByRole('heading', { name: 'No profiles yet' })).toBeVisible();
-
-  await page.goto('?tenant=shop');
-  await page.getByRole('button', { name: 'Menu' }).click();
-  await page.getByRole('link', { name: 'Send profiles' }).click();
-  await shell((await page.locator('pre').innerText()).trim(), {});
-  const ofUser = ['demo-catalog.cpu', 'demo-llvm.cpu{pod=demo-llvm-7d9f8c6b5-b2c4d}'];
-  for (const name of ofUser) {
-    await push(server.url, { name, format: 'folded', from: 'now-2m', until: 'now-1m' }, 'main 1', {
-      'X-Scope-OrgID': 'shop',
-    });
-  }
-  await page.goBack();
-  await expect(page.locator('.service')).toHaveCount(8);
-  await page.getByRole('button', { name: 'Menu' }).click();
-  await page.getByRole('link', { name: 'Demo', exact: true }).click();
-  await expect(page.getByText('The last hour has profiles of the demo.')).toBeVisible();
-  await page.getByRole('button', { name: 'Show them' }).click();
-  await expect(page.locator('.service')).toHaveCount(8);
-  await page.getByRole('button', { name: 'Remove the demo…' }).click();
-  await page.getByRole('button', { name: 'Remove the demo', exact: true }).click();
-  // Two of them have the same cost, so their order is open.
-  const names = async () => (await page.locator('.service-main').allInnerTexts()).sort();
-  await expect.poll(names).toEqual(['demo', 'demo-catalog', 'demo-llvm']);
-  await expect(page.locator('.attention-row')).toHaveCount(0);
-  expect(problems).toEqual([]);
-  await context.close();
-  await server.stop();
-});
-
 test('the empty page names the limit that refuses a push, and the one that is too short for the demo', async ({
   browser,
 }) => {
@@ -182,21 +117,4 @@ test('the empty page names the limit that refuses a push, and the one that is to
   await expect(page.getByRole('alert')).toContainText('This server rejects profiles older than 10m.');
   await page.close();
   await server.stop();
-});
-
-test('a lost connection is told once, and one click asks again for the whole page', async ({ browser, server }) => {
-  const page = await browser.newPage({ baseURL: server.url });
-  await page.goto(`explore?${new URLSearchParams({ query: `${CPU}{service_name="checkout"}` })}`);
-  await expect(page.getByRole('application')).toBeVisible();
-  await loaded(page);
-  await page.context().setOffline(true);
-  await page.getByRole('button', { name: /^Refresh/ }).click();
-  await expect(page.getByRole('alert').first()).toBeVisible();
-  await loaded(page);
-  await expect(page.getByRole('alert')).toHaveText([/^The server does not answer/]);
-  await page.context().setOffline(false);
-  await page.getByRole('button', { name: 'Try again' }).click();
-  await expect(page.getByRole('alert')).toHaveCount(0);
-  await expect(page.getByRole('application')).toBeVisible();
-  await page.close();
 });

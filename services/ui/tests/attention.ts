@@ -8,8 +8,8 @@ export const attention = (page: Page) => page.getByRole('region', { name: 'Needs
 /** Opens the first page with the findings of a demo that is stored already. */
 export async function openDemo(page: Page) {
   await page.goto('?demo=1');
-  await page.getByRole('button', { name: 'Show them' }).click();
-  await expect(attention(page)).toContainText(/Searched \d services/);
+  await page.getByRole('button', { name: 'Show it' }).click();
+  await expect(attention(page)).toContainText('Slower demo-catalog');
   // The pointer would mark the row that is now below it.
   await page.mouse.move(0, 0);
   await loaded(page);

@@ -30,6 +30,10 @@ test('costs lead from a library and a function to the services that use them', a
   await expect(rows.first()).toHaveText('encoding/json.Marshalencoding/jsonstandard library3.00 80 %3.00 80 %+2.00');
   await click('encoding/json.Marshal');
   await expect(rows).toHaveText([/^shop2 .*\+1$/, /^mail1 .*\+1$/]);
+  // The heading has the total and the change of the function, to which the rows add up.
+  await expect(page.locator('.fleet header')).toContainText(
+    '3 cores in json.Marshal80 % of 3.75 cores in all services+200 % since last week',
+  );
   await click('shop');
   await expect(page.getByRole('region', { name: 'Callers and callees' })).toContainText('2 cores with everything');
 

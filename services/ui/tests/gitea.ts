@@ -2,11 +2,10 @@
 
 import { spawn } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from '@playwright/test';
-import { ended, ROOT, running } from './server';
+import { ended, ROOT, reservePort, running } from './server';
 
 export interface Gitea {
   /** Without a slash at its end. */
@@ -16,18 +15,11 @@ export interface Gitea {
   stop(): Promise<void>;
 }
 
-/** Gitea must know its port before it listens, because that is part of its name as an issuer. */
-async function freePort(): Promise<number> {
-  const probe = createServer();
-  await new Promise<void>((done) => probe.listen(0, '127.0.0.1', done));
-  const { port } = probe.address() as AddressInfo;
-  await new Promise((done) => probe.close(done));
-  return port;
-}
-
 export async function startGitea(): Promise<Gitea> {
   const dir = mkdtempSync(join(tmpdir(), 'flamestore-gitea-'));
-  const port = await freePort();
+  // Gitea must know its port before it listens, because that is part of its name as an issuer.
+  const { port, release } = await reservePort();
+  await release();
   const child = spawn(join(ROOT, 'tests/harness/gitea.sh'), [dir, String(port)], { stdio: ['ignore', 'pipe', 'pipe'] });
   running.add(child);
   let log = '';

@@ -4,6 +4,7 @@ import type { APIRequestContext, Page } from '@playwright/test';
 import { DEMO_LENGTH } from '../web/demo/fleet';
 import { attention, openDemo } from './attention';
 import { expect, loaded, demoTest as test } from './fixtures';
+import { pointAt } from './scenes';
 import { shell } from './server';
 
 const INCIDENTS = [
@@ -57,6 +58,7 @@ for (const { topic, service, cause, file, code } of INCIDENTS) {
     const row = attention(page).getByRole('link', { name: new RegExp(`^${topic} ${service} `) });
     await expect(row.locator('.headline')).toHaveText(headline);
     await expect(row.locator('.cause')).toContainText(cause);
+    await expect(row.locator('.topic')).toHaveClass(isNotice ? /quiet/ : /grew/);
     await expect(row.locator('.note')).toHaveText(isNotice ? [/^A notice/] : []);
     await expect(attention(page).getByRole('link', { name: new RegExp(`^Waste ${service} `) })).toHaveCount(0);
 
@@ -157,19 +159,57 @@ test('the demo has a comparison and endpoints, and keeps its findings and an ope
   await openPage(page, 'Services');
   await expect(page).not.toHaveURL(/until=/i);
   await page.reload();
-  await expect(attention(page).locator('.topic.grew')).toHaveCount(INCIDENTS.length);
+  await expect(attention(page).locator('.age')).toHaveCount(INCIDENTS.length);
 });
 
-test('a browser that has not loaded the demo sees its findings, and can clear them', async ({ page }) => {
-  const found = attention(page).locator('.topic.grew');
+test('every browser gets the findings of the demo from the server, and a search removes none', async ({ page }) => {
+  const searches: string[] = [];
+  page.on('request', (request) => request.url().includes('/regressions?') && searches.push(request.url()));
+  const found = attention(page).locator('.age');
   await page.goto('?from=now-5m');
   await expect(found).toHaveCount(INCIDENTS.length);
+  await loaded(page);
+  expect(searches).toEqual([]);
+
+  await page.getByRole('button', { name: 'Look for regressions' }).click();
+  await page.getByRole('option', { name: 'demo-search' }).click();
+  await expect(attention(page)).toContainText('has added nothing to the stored findings');
+  await expect(found).toHaveCount(INCIDENTS.length);
   await page.getByRole('button', { name: 'Clear these results' }).click();
-  await openPage(page, 'demo-catalog');
+  await page.reload();
+  await expect(found).toHaveCount(INCIDENTS.length);
+});
+
+test('the filter of the first page also selects the findings', async ({ page }) => {
+  const headlines = attention(page).locator('.attention-row:has(.age) .headline');
+  await page.goto(`?${new URLSearchParams({ filter: '{pod=~"demo-(checkout|search)-.*"}' })}`);
+  await expect(page.locator('.service')).toHaveCount(2);
+  await expect(headlines).toHaveText([/^demo-checkout /]);
+
+  // The version before the deploy has no regression.
+  await page.goto(`?${new URLSearchParams({ filter: '{pod=~"demo-catalog-.*", version="1.0"}' })}`);
+  await expect(page.locator('.service')).toHaveCount(1);
   await loaded(page);
-  await page.goBack();
-  await loaded(page);
-  await expect(found).toHaveCount(0);
+  await expect(headlines).toHaveCount(0);
+});
+
+test('the finding of a lock shows where the lock is taken, and that its end is deferred', async ({ page }) => {
+  await openDemo(page);
+  await attention(page)
+    .getByRole('link', { name: /^Lock / })
+    .click();
+  for (const code of ['j.mutex.Lock()', 'defer j.mutex.Unlock()'])
+    await expect(page.getByRole('cell', { name: code, exact: true })).toBeInViewport({ ratio: 0.9 });
+  await expect(page.getByText(/^Line \d+ ends the function, and runs what line \d+ has deferred/)).toBeVisible();
+});
+
+test('a profile with several spans is not named after one', async ({ page }) => {
+  await page.goto(`explore?${new URLSearchParams({ query: 'cpu{service_name="demo-catalog"}', from: 'now-10m' })}`);
+  await pointAt(page, 0.5);
+  await page.mouse.down();
+  await page.mouse.up();
+  await expect(page.locator('.origin')).toContainText(/^Profile of .*pod=demo-catalog-/);
+  await expect(page.locator('.origin')).not.toContainText('span_name');
 });
 
 test('a shared link to a deploy has the change of flamectl, the finding, and the call', async ({
@@ -193,7 +233,4 @@ test('all services but the leaking one fill the range with which the demo opens'
   await expect(page).toHaveURL(/from=now-40m/);
   await expect(page.locator('.service')).toHaveCount(6);
   await expect(page.locator('.service', { hasText: 'while it ran' })).toHaveText([/^demo-sessions/]);
-  await expect(attention(page).locator('summary')).toHaveText(
-    /^Not examined for slower code: \d services?, and parts of others$/,
-  );
 });

@@ -15,8 +15,17 @@ const FILES = {
   'before.folded': 'main (shop.py:2);price (shop.py:6) 300\nmain (shop.py:2);ship (shop.py:9) 700\n',
   'run.folded': 'main (shop.py:2);price (shop.py:6) 400\nv8::internal::Compiler::Run 600\n',
   'node_modules/cart/index.js': 'function add() {\n  return 1;\n}\n',
+  'cart.js': 'function add() {\n  return 1;\n}\n',
   'after.folded': 'main (shop.py:2);price (shop.py:6) 900\nmain (shop.py:2);ship (shop.py:9) 700\n',
 };
+
+/** Two samples in the second line of `add`. */
+function profileOfV8(url: string): string {
+  const root = { id: 1, callFrame: { functionName: '(root)', url: '', lineNumber: -1 }, children: [2] };
+  const callFrame = { functionName: 'add', url, lineNumber: 0 };
+  const add = { id: 2, callFrame, hitCount: 2, positionTicks: [{ line: 2, ticks: 2 }] };
+  return JSON.stringify({ nodes: [root, add], startTime: 0, endTime: 3000, samples: [2, 2], timeDeltas: [1000, 1000] });
+}
 
 let flamectl: ChildProcess;
 
@@ -26,6 +35,7 @@ async function open(...files: string[]): Promise<string> {
   mkdirSync(join(cwd, 'node_modules/cart'), { recursive: true });
   for (const [name, text] of Object.entries(FILES)) writeFileSync(join(cwd, name), text);
   writeFileSync(join(cwd, 'library.folded'), `add (${cwd}/node_modules/cart/index.js:2) 100\n`);
+  writeFileSync(join(cwd, 'cart.cpuprofile'), profileOfV8(`file://${cwd}/cart.js`));
   const child = spawn(join(PROGRAMS, 'flamectl'), ['open', ...files], { cwd, env: {} });
   flamectl = child;
   running.add(child);
@@ -84,6 +94,20 @@ test('two files open their comparison', async ({ page }) => {
   await expect(page.locator('.incomplete')).toHaveCount(0);
   await expect(page.locator('.measures')).toHaveText('before.folded → after.folded');
   await expect(page.getByRole('link', { name: 'Endpoints' })).toHaveCount(0);
+
+  await page.getByRole('link', { name: 'Flame graph' }).click();
+  await expect(page.locator('.sum')).toHaveText('16 s in total');
+  await expect(page.locator('.measures')).toHaveText('after.folded');
+  await page.getByRole('link', { name: 'Compare' }).click();
+  await expect(page.locator('.verdict')).toContainText(/\+60\s%.*price/);
+  await expect(page.locator('.measures')).toHaveText('before.folded → after.folded');
+});
+
+test('a profile of V8 has lines and source text', async ({ page }) => {
+  await page.goto(await open('cart.cpuprofile'));
+  await page.getByRole('link', { name: 'Functions' }).click();
+  await page.locator('.functions').getByRole('button', { name: /add/ }).first().click();
+  await expect(page.locator('.source-text [aria-current] .code')).toHaveText('  return 1;');
 });
 
 test('without the token, the page asks for a login', async ({ page }) => {

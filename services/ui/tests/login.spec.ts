@@ -117,12 +117,15 @@ test('a logout reaches every tab and leaves nothing of the user', async ({ page,
   await other.goto(explore('bank'));
   await expect(other.locator('[data-total]')).toBeVisible();
 
+  const copied = await context.cookies();
   await page.getByRole('button', { name: 'Account: ann' }).click();
   await page.getByRole('button', { name: 'Log out' }).click();
   await expect(page.locator('.service')).toHaveText([/public-api/]);
   await expect(other.getByRole('heading', { name: 'Log in' })).toBeVisible();
   expect(await stored(page)).not.toMatch(/ann|bank|shop/);
   expect(await context.cookies()).toEqual([]);
+  const withCopy = { Cookie: copied.map(({ name, value }) => `${name}=${value}`).join('; '), 'X-Scope-OrgID': 'bank' };
+  expect((await page.request.get('api/v1/regressions/current', { headers: withCopy })).status()).toBe(401);
   await page.getByRole('button', { name: 'Log in' }).click();
   await page.getByRole('button', { name: 'Continue without login' }).click();
   await expect(page.locator('.service')).toHaveText([/public-api/]);
@@ -223,6 +226,15 @@ test('Status counts the pushes that were refused for their credentials', async (
   ]);
   const rows = page.getByRole('region', { name: 'Refused or dropped profiles' }).locator('tbody tr');
   await expect(rows.filter({ hasText: 'no-credential' })).toHaveText(/^lostunknown3.*send a valid token/);
+});
+
+test('a token with a blank from the clipboard is accepted, with or without its name', async ({ page, context }) => {
+  for (const name of ['ann', '']) {
+    await context.clearCookies();
+    await page.goto(explore('shop'));
+    await submit(page, name, `${tokenOf('ann')} `);
+    await expect(page.getByRole('button', { name: 'Account: ann' })).toBeVisible();
+  }
 });
 
 test('a writer is told that it cannot read', async ({ page }) => {

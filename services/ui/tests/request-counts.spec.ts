@@ -68,6 +68,7 @@ test('a busier endpoint is traffic, and the pages have its requests and the cost
   await expect(page.locator('.tile', { hasText: 'Requests' })).toContainText('140/s');
   const row = await cells(page.locator('.endpoints tbody tr').first());
   expect(row).toMatchObject({ Endpoint: 'GET /<b>search', Requests: '40/s', 'Cost of each': '10 ms' });
+  await expect(page.getByRole('region', { name: 'Endpoints' })).not.toContainText('Usual');
 });
 
 test('requests that all cost more are the verdict, and counts alone are no service', async ({ page, server }) => {

@@ -3,13 +3,14 @@
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
+import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { gunzipSync } from 'node:zlib';
 import { Client } from '../web/api/client';
-import { prepareDemo } from '../web/demo/push';
+import { loadDemo } from '../web/demo/push';
 
 export const ROOT = resolve(import.meta.dirname, '../../..');
 const START_TRIES = 4800;
@@ -37,8 +38,8 @@ export interface Server {
   stop(): Promise<void>;
 }
 
-/** `configuration` is the content of a configuration file. */
-export async function start(flags: readonly string[], configuration = ''): Promise<Server> {
+/** `configuration` is the content of a configuration file. The clock of the server is `aheadMs` ahead. */
+export async function start(flags: readonly string[], configuration = '', aheadMs = 0): Promise<Server> {
   const binary = join(PROGRAMS, 'flamestore');
   if (!existsSync(binary)) throw new Error(`${binary} is missing: run cargo xtask ui-test, which builds it`);
   const dir = mkdtempSync(join(tmpdir(), 'flamestore-ui-'));
@@ -58,7 +59,7 @@ export async function start(flags: readonly string[], configuration = ''): Promi
       `-pyroscopedb.data-path=${dir}/local`,
       ...flags,
     ],
-    { stdio: ['ignore', 'pipe', 'pipe'] },
+    { stdio: ['ignore', 'pipe', 'pipe'], env: { ...process.env, FLAMESTORE_TEST_CLOCK_OFFSET_MS: String(aheadMs) } },
   );
   running.add(child);
   let log = '';
@@ -81,6 +82,13 @@ export async function start(flags: readonly string[], configuration = ''): Promi
   }
   await stop();
   throw new Error(`the server is not ready:\n${log}`);
+}
+
+/** Keeps a port from other programs, until the one that cannot choose its own starts. */
+export async function reservePort() {
+  const probe = createServer();
+  await new Promise<void>((done) => probe.listen(0, '127.0.0.1', done));
+  return { port: (probe.address() as AddressInfo).port, release: () => new Promise((done) => probe.close(done)) };
 }
 
 export function ended(child: ChildProcess): Promise<void> {
@@ -167,7 +175,6 @@ export async function fill(url: string, headers: Record<string, string> = {}) {
 export async function fillWithDemo(url: string): Promise<number> {
   const now = new Date().setUTCMinutes(0, 0, 0);
   const read = async (file: URL) => new Blob([new Uint8Array(await readFile(file))]);
-  const send = await prepareDemo({ client: new Client(url, () => ({})), now, pause, read });
-  await send();
+  await loadDemo({ client: new Client(url, () => ({})), now, pause, read });
   return now;
 }

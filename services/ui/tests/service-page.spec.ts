@@ -6,7 +6,7 @@ import type { Page } from '@playwright/test';
 import { MEASURES } from '../web/overview/measures';
 import { DOCS } from './appearance';
 import { barriers, expect, loaded } from './fixtures';
-import { address, cells, every, MINUTE, query, send, sendPprof, steady, T0, test } from './scenes';
+import { address, cells, every, HOUR, MINUTE, query, send, sendPprof, steady, T0, test } from './scenes';
 import { CPU, type Server, shell } from './server';
 
 const charts = (page: Page) => page.getByRole('navigation', { name: 'Overview' }).locator('.tile');
@@ -167,7 +167,7 @@ test('a click on a frame opens its side panel, and its callers become the breadc
   await expect(page.locator('.side-panel')).toHaveCount(0);
   // The fourth row has `load` and then `price`, to the right of `gc`.
   await graph.click({ position: { x: 1200, y: 70 } });
-  await expect(panel).toContainText('price 0.5 cores, 50 % of the total');
+  await expect(panel).toContainText('price in this frame: 0.5 cores, 50 % of the total');
   await expect(panel.getByRole('heading')).toHaveText(['Lines', 'History', 'Callers', 'Callees']);
   await expect(page.locator('.crumbs button')).toHaveText(['total', 'main', 'serve', 'price']);
   await expect(graph).toHaveCSS('height', '40px');
@@ -233,4 +233,23 @@ test('the way back to the total stays in sight after a deep zoom', async ({ page
   await page.goto(address('explore', T0, MINUTE, { query: query('deep'), focus: stack }));
   await expect(page.locator('.crumbs [aria-current]')).toBeInViewport();
   await expect(page.locator('.crumbs').getByRole('button', { name: 'total' })).toBeInViewport({ ratio: 0.9 });
+});
+
+test('the panel names the figure of a frame, and that of all frames of its function', async ({ page, server }) => {
+  const stacks = 'a (shop.py:1);price (shop.py:7) 3000\nb (shop.py:2);price (shop.py:7) 1800';
+  await send(server, every(MINUTE, T0, 10 * MINUTE, 'two-frames.cpu', stacks));
+  await page.goto(address('explore', T0, 10 * MINUTE, { query: query('two-frames'), view: 'tree' }));
+  await page.locator('.call', { hasText: 'price' }).first().click();
+  const panel = page.getByRole('region', { name: 'Selected frame' });
+  await expect(panel).toContainText('in this frame: 0.5 cores');
+  await expect(panel).toContainText('In all frames of the function: 0.8 cores');
+});
+
+test('the processes of one run are not counted as instances', async ({ page, server }) => {
+  const process = (pid: number, seconds: number) =>
+    every(seconds, T0 + HOUR, seconds, `forks.cpu{instance=host:${pid}}`, 'main;work 100');
+  await send(server, process(1, 10), process(2, 7));
+  await page.goto(address('explore', T0 + HOUR / 2, HOUR, { query: query('forks') }));
+  await expect(page.locator('.sum')).toHaveText('2 s CPU time in a run of 10 s');
+  await expect(page.locator('.card-head .mean')).toHaveText('0.2 cores while it ran');
 });

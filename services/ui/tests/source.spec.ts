@@ -1,15 +1,16 @@
 /** A login at a real Gitea, and the source of its private repository beside the costs. The UI is below a path prefix. */
 
-import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test as base, expect, type Page } from '@playwright/test';
-import { expectReadable } from './appearance';
+import { expectReadable, settled } from './appearance';
 import { barriers, WIDE_LIMITS } from './fixtures';
 import { type Gitea, startGitea } from './gitea';
 import { type Sample, sendGo } from './go-profiles';
+import { startNginx } from './nginx';
 import { MINUTE, query, times } from './scenes';
-import { start } from './server';
+import { reservePort, start } from './server';
 
 const SLICE = 2 * MINUTE;
 const DEPLOYED = Math.floor(Date.now() / 1000 / SLICE) * SLICE - 30 * MINUTE;
@@ -69,9 +70,14 @@ async function fillServer(url: string, repository: string) {
   await send('preview', 1, 'v3', 0, DEPLOYED);
 }
 
+/** The tokens of Gitea last an hour, so a login still works on a clock that is this much ahead. */
+const SESSION_MINUTES = 30;
+
 interface Site {
   url: string;
   gitea: Gitea;
+  /** Starts the server again, with its clock so many minutes ahead. */
+  restartAhead(minutes: number): Promise<void>;
 }
 
 const test = base.extend<object, { site: Site }>({
@@ -86,36 +92,44 @@ const test = base.extend<object, { site: Site }>({
       await Promise.all([fillRepository(gitea), fillServer(filling.url, repository)]);
       await filling.stop();
 
-      const write = (name: string, text: string) => {
-        writeFileSync(join(dir, 'new'), text);
-        renameSync(join(dir, 'new'), join(dir, name));
-      };
-      write('credentials.yaml', 'credentials: []');
-      const server = await start([
-        ...data,
-        '-server.path-prefix=/profiles',
-        '-regressions.evaluation-interval=1s',
-        `-auth.file=${dir}/credentials.yaml`,
-        '-auth.reload-period=200ms',
-        `-query-frontend.source-hosts=${JSON.stringify({ [new URL(gitea.url).host]: 'gitea' })}`,
-        `-query-frontend.source-repositories=${JSON.stringify([repository])}`,
-        `-outbound.credentials-files=${gitea.url}/api ${gitea.tokenFile}`,
-      ]);
+      const front = await reservePort();
       // With another name than Gitea, the way back is from another site, for which browsers hold back cookies.
-      const url = `${server.url.replace('127.0.0.1', 'localhost')}profiles/`;
+      const url = `http://localhost:${front.port}/tools/profiles/`;
       const application = await gitea.post('user/applications/oauth2', {
         name: 'Flamestore',
         redirect_uris: [`${url}api/v1/login/callback`],
         confidential_client: true,
       });
-      write('client-secret', String(application.client_secret));
-      const login = { name: 'Gitea', client_id: application.client_id, client_secret_file: 'client-secret' };
+      writeFileSync(join(dir, 'client-secret'), String(application.client_secret));
+      const login = {
+        name: 'Gitea',
+        client_id: application.client_id,
+        client_secret_file: 'client-secret',
+        session_lifetime: `${SESSION_MINUTES}m`,
+      };
       const grants = [{ claim: 'groups', has: 'acme', roles: ['reader'] }];
-      write('credentials.yaml', JSON.stringify({ issuers: [{ issuer: gitea.url, login, grants }] }));
-      await expect.poll(server.log, { intervals: [100] }).toContain('msg="reloaded" source=credentials');
+      writeFileSync(join(dir, 'credentials.yaml'), JSON.stringify({ issuers: [{ issuer: gitea.url, login, grants }] }));
+      const flags = [
+        ...data,
+        `-api.external-url=${url}`,
+        '-regressions.evaluation-interval=1s',
+        `-auth.file=${dir}/credentials.yaml`,
+        `-query-frontend.source-hosts=${JSON.stringify({ [new URL(gitea.url).host]: 'gitea' })}`,
+        `-query-frontend.source-repositories=${JSON.stringify([repository])}`,
+        `-outbound.credentials-files=${gitea.url}/api ${gitea.tokenFile}`,
+      ];
+      let server = await start(flags);
+      await front.release();
+      let stopNginx = await startNginx(url, server.url);
+      const restartAhead = async (minutes: number) => {
+        await server.stop();
+        server = await start(flags, '', minutes * 60_000);
+        await stopNginx();
+        stopNginx = await startNginx(url, server.url);
+      };
 
-      await use({ url, gitea });
-      await Promise.all([server.stop(), gitea.stop()]);
+      await use({ url, gitea, restartAhead });
+      await Promise.all([stopNginx(), server.stop(), gitea.stop()]);
       rmSync(dir, { recursive: true });
     },
     { scope: 'worker', timeout: 300_000 },
@@ -227,4 +241,23 @@ test('a refresh keeps the text, and a narrow screen shows whole lines, also thos
   await page.setViewportSize({ width: 390, height: 800 });
   const hiddenWidth = () => page.locator('.source-text').evaluate((box) => box.scrollWidth - box.clientWidth);
   await expect.poll(hiddenWidth).toBe(0);
+});
+
+// It comes last, because the clock of the server stays ahead.
+test('a session outlasts a restart, and at its end leads to the login and back to its view', async ({ page, site }) => {
+  const refresh = () => page.getByRole('button', { name: /^Refresh/ }).click();
+  await page.goto(lines('checkout'));
+  await logIn(page, 'owner');
+  await expect(marked(page).nth(2)).toHaveText('46');
+  await settled(page);
+  await site.restartAhead(SESSION_MINUTES / 2);
+  await expect(await page.request.get('api/v1/regressions/current')).toBeOK();
+
+  await site.restartAhead(SESSION_MINUTES + 1);
+  await refresh();
+  await expect(page.getByRole('form', { name: 'Log in' }).getByRole('status')).toContainText('Your session has ended');
+  // The session at the provider has not ended, so it asks nothing.
+  await page.getByRole('button', { name: 'Log in with Gitea' }).press('Enter');
+  await expect(marked(page).nth(2)).toHaveText('46');
+  expect(page.url()).toBe(site.url + lines('checkout'));
 });

@@ -2,12 +2,9 @@ import { useEffect } from 'preact/hooks';
 import { Header } from './components/header';
 import { Help } from './components/help';
 import { LazyPage } from './components/lazy-page';
-import { PartialAnswers } from './components/notices';
+import { Outage, PartialAnswers } from './components/notices';
 import { ReadAddress } from './components/query-text';
 import { TenantDialog } from './components/tenant-dialog';
-import { CostsPage } from './pages/costs';
-import { DemoPage } from './pages/demo';
-import { FlamectlLoginPage } from './pages/flamectl-login';
 import { LoginPage } from './pages/login';
 import { NoReader, NoTenant } from './pages/no-access';
 import { SendPage } from './pages/send';
@@ -32,7 +29,8 @@ const TITLES: Partial<Record<Page, string>> = {
 
 function Content() {
   const { page, params } = location.value;
-  if (params.has('flamectl')) return <FlamectlLoginPage />;
+  if (params.has('flamectl'))
+    return <LazyPage name="flamectl" load={async () => (await import('./pages/flamectl-login')).FlamectlLoginPage} />;
   if (!mayOpen(page)) return <NoReader />;
   // Status has parts that need no tenant.
   if (!tenantAllowed.value && page !== 'status') return <NoTenant />;
@@ -42,10 +40,11 @@ function Content() {
   if (tab) return <ServicePage tab={tab} />;
   switch (page) {
     case '':
-      if (params.has('demo')) return <DemoPage />;
+      if (params.has('demo'))
+        return <LazyPage name="demo page" load={async () => (await import('./pages/demo')).DemoPage} />;
       return params.has('send') ? <SendPage /> : <Services />;
     case 'costs':
-      return <CostsPage />;
+      return <LazyPage name={page} load={async () => (await import('./pages/costs')).CostsPage} />;
     case 'regression':
       return <LazyPage name={page} load={async () => (await import('./pages/regression')).RegressionPage} />;
     case 'request':
@@ -100,6 +99,7 @@ export function App() {
       {(login || !kiosk.value) && <Header login={login} />}
       <main id="content" class={kiosk.value && !login ? 'kiosk' : ''} tabIndex={-1}>
         {heading && <h1 class={kiosk.value ? '' : 'visually-hidden'}>{title}</h1>}
+        <Outage />
         <PartialAnswers />
         {login ? <LoginPage optional={allowed} /> : <Content />}
       </main>

@@ -1,7 +1,7 @@
 import { effect } from '@preact/signals';
 import { render } from 'preact';
 import { App } from './app';
-import { Problem } from './components/notices';
+import { Notice } from './components/notices';
 import { interceptLinks } from './state/location';
 import { startSession } from './state/login';
 import { scheme } from './state/session';
@@ -35,16 +35,21 @@ keepZonesInAddress();
 keepEarlierSideFirst();
 refreshByNavigation();
 refreshByClock();
-const root = document.getElementById('app');
-if (root) {
+
+/** No page is shown before the server has said what the user may do. */
+function start(root: HTMLElement) {
   startSession().then(
     () => render(<App />, root),
     (error: Error) =>
       render(
         <main>
-          <Problem error={error} retry={() => window.location.reload()} />
+          <h1>Flamestore</h1>
+          <Notice error={error} retry={() => start(root)} />
         </main>,
         root,
       ),
   );
 }
+
+const root = document.getElementById('app');
+if (root) start(root);

@@ -4,7 +4,7 @@ import type { FunctionValue } from '../flame/functions';
 import { type FlameGraph, fromLevels } from '../flame/graph';
 import type { FunctionOrigin } from '../flame/kinds';
 import { type Unit, unitOfRendered } from '../query/units';
-import type { Client } from './client';
+import { ApiError, type Client } from './client';
 import { fields, list, number, string } from './decode';
 import { type Lines, readLines } from './lines';
 import { readOrigin } from './querier';
@@ -20,7 +20,10 @@ export interface Upload {
 
 export interface AdhocProfile {
   name: string;
+  /** The type that is shown. */
   type: string;
+  /** Collapsed stacks have none, and the server gives the name of the file instead. */
+  hasType: boolean;
   types: string[];
   unit: Unit;
   graph: FlameGraph;
@@ -30,12 +33,14 @@ export interface AdhocProfile {
 }
 
 /** The JSON text of a rendered flame graph. */
-function rendered(text: unknown): { unit: Unit; graph: FlameGraph } {
+function rendered(text: unknown): Pick<AdhocProfile, 'type' | 'hasType' | 'unit' | 'graph'> {
   const { flamebearer, metadata } = fields(JSON.parse(string(text) || '{}'));
   const { format, name, units, sampleRate } = fields(metadata);
   const { names, levels } = fields(flamebearer);
   const source = { names: list(names, string), levels: list(levels, (level) => list(level, number)) };
   return {
+    type: string(name),
+    hasType: string(units) !== '',
     unit: unitOfRendered(string(name), string(units), number(sampleRate)),
     graph: fromLevels(source, format === 'double' ? 'difference' : 'single'),
   };
@@ -66,10 +71,9 @@ const optionsOf = (type: string, maxNodes: number) => ({
 function profile(body: unknown): AdhocProfile {
   const answer = fields(body);
   const types = list(answer.profileTypes, string);
-  const type = string(answer.profileType) || (types[0] ?? '');
   const functions = answer.functions ? list(fields(answer.functions).functions, readFunction) : undefined;
   const origins = list(answer.origins, readOrigin);
-  return { name: string(answer.name), type, types, functions, origins, ...rendered(answer.flamebearerProfile) };
+  return { name: string(answer.name), types, functions, origins, ...rendered(answer.flamebearerProfile) };
 }
 
 async function base64(file: Blob): Promise<string> {
@@ -100,8 +104,13 @@ export class Adhoc {
     return string(fields(await this.ask('Upload', { name: file.name, profile: await base64(file) })).id);
   }
 
+  /** Also succeeds if somebody else has deleted the file. */
   async remove(id: string): Promise<void> {
-    await this.client.fetch(`api/v1/adhoc/${encodeURIComponent(id)}`, { method: 'DELETE' });
+    try {
+      await this.client.fetch(`api/v1/adhoc/${encodeURIComponent(id)}`, { method: 'DELETE' });
+    } catch (error) {
+      if (!(error instanceof ApiError && error.code === 'not_found')) throw error;
+    }
   }
 
   async get(id: string, type: string, maxNodes: number, signal?: AbortSignal): Promise<AdhocProfile> {

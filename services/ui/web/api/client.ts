@@ -15,7 +15,25 @@ export class ApiError extends Error {
   }
 }
 
-export const isUnreachable = (error: Error) => error instanceof ApiError && error.status === 0;
+const UNREACHABLE = 'unreachable';
+/** A proxy answers with these while the server is down. */
+const GATEWAY_STATUSES = [502, 503, 504];
+
+export function unreachable(detail = 'Check that it runs and that this browser can reach it.', status = 0): ApiError {
+  return new ApiError(`The server does not answer. ${detail}`, status, UNREACHABLE);
+}
+
+/** Whether the server or its storage is down, so that all parts of a page are likely to fail. */
+export const isOutage = (error: unknown) =>
+  error instanceof ApiError && (error.code === UNREACHABLE || error.status === 503);
+
+/** Handles the failure of a call that a page can do without. An outage is passed on, so that its end restores the answer. */
+export function fallBackTo<T>(value: T): (error: unknown) => T {
+  return (error) => {
+    if (isOutage(error)) throw error;
+    return value;
+  };
+}
 
 export interface Credentials {
   tenant?: string | undefined;
@@ -56,7 +74,13 @@ export class Client {
 
   /** `T` is not checked. It is a type of `answers.ts`, which is generated from those of the server. */
   private queued<T>(path: string, init: RequestInit, signal?: AbortSignal): Promise<T> {
-    const send = async () => (await this.fetch(path, { ...init, signal: signal ?? null })).json() as Promise<T>;
+    const send = async () => {
+      const response = await this.fetch(path, { ...init, signal: signal ?? null });
+      return response.json().catch((cause: unknown) => {
+        // The connection has ended within the body.
+        throw cause instanceof TypeError ? unreachable() : cause;
+      }) as Promise<T>;
+    };
     return this.queue.run((signal && priorities.get(signal)) ?? 'main', send, signal);
   }
 
@@ -75,11 +99,7 @@ export class Client {
       response = await fetch(this.base + path, { ...init, headers });
     } catch (cause) {
       if (cause instanceof DOMException && cause.name === 'AbortError') throw cause;
-      throw new ApiError(
-        'The server does not answer. Check that it runs and that this browser can reach it.',
-        0,
-        'unreachable',
-      );
+      throw unreachable();
     }
     if (init.signal && response.headers.get('X-Flamestore-Partial') === 'true')
       missing.set(init.signal, response.headers.get('X-Flamestore-Missing') ?? '');
@@ -98,6 +118,8 @@ async function failure(response: Response): Promise<ApiError> {
     // A proxy may answer with a page of its own.
   }
   const short = text.length < 300 && !text.trimStart().startsWith('<') ? text.trim() : '';
+  if (GATEWAY_STATUSES.includes(response.status))
+    return unreachable(`The proxy in front of it says: ${short || `status ${response.status}`}.`, response.status);
   return new ApiError(
     short || `The server answered ${response.status} ${response.statusText}`.trim(),
     response.status,

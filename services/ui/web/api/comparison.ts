@@ -1,5 +1,6 @@
 /** The server's comparison of two selections: a verdict, and the functions that explain it. */
 
+import { distinctName } from '../flame/names';
 import { type ProfileType, profileType } from '../query/profile-type';
 import { rateUnit, type Unit } from '../query/units';
 import type * as answers from './answers';
@@ -30,6 +31,8 @@ export interface Comparison extends Omit<answers.ComparisonReport, 'left' | 'rig
   right: Summary;
   /** The sides are runs that end, so all values but those of `left` and `right` are amounts. */
   areRuns: boolean;
+  /** The sides are different endpoints, whose handlers may do the same work. */
+  areEndpoints?: boolean;
   rows: FunctionChange[];
 }
 
@@ -99,6 +102,12 @@ export function unitOfSides({ type, left, right, areRuns }: Comparison): Unit {
 /** The whole of one run, or of one instance. */
 export function amountsOfEach({ areRuns, breakdown, left, right }: Comparison): Amounts {
   return areRuns && breakdown ? breakdown.whole : { before: left.perInstance, after: right.perInstance };
+}
+
+/** Shortens the name of a function for a sentence, as far as it stays apart from the others of a comparison. */
+export function nameAmong({ rows }: Comparison): (name: string) => string {
+  const all = rows.map(({ name }) => name);
+  return (name) => distinctName(name, all);
 }
 
 /** The words after the amounts of a comparison. */

@@ -8,5 +8,5 @@ export async function fitted(file: File): Promise<File> {
     const smaller = await new Response(file.stream().pipeThrough(new CompressionStream('gzip'))).blob();
     if (smaller.size <= MAX_BYTES) return new File([smaller], file.name);
   }
-  throw new Error(`${file.name} is too large for this page. Send it with flamectl push.`);
+  throw new Error('It is too large for this page. Send it with flamectl push.');
 }

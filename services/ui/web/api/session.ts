@@ -47,6 +47,9 @@ export const UNRESTRICTED: Identity = {
   endsAt: 0,
 };
 
+/** A proxy keeps the session from this browser, so the UI offers only to read. */
+export const UNKNOWN: Identity = { ...UNRESTRICTED, roles: ['reader'] };
+
 function identityOf(body: unknown): Identity {
   const answer = fields(body);
   if (answer.authEnabled !== true) return { ...UNRESTRICTED, open: answer.multitenancy === false };
@@ -80,19 +83,25 @@ export function chooseTenant(identity: Identity, ofAddress: string | null, remem
 export class Sessions {
   constructor(private readonly client: Client) {}
 
-  /** Returns `undefined` if the route is missing, because a proxy does not pass it. */
+  /** Returns `undefined` if a proxy does not pass the route, or asks for a login first. */
   async identity(): Promise<Identity | undefined> {
     try {
       return identityOf(await this.client.json(PATH));
     } catch (e) {
-      if (e instanceof ApiError && (e.status === 0 || e.status === 503)) throw e;
-      return undefined;
+      if (e instanceof ApiError && [401, 403, 404].includes(e.status)) return undefined;
+      throw e;
     }
   }
 
   /** Exchanges a secret for a cookie that scripts cannot read. A secret without a name is a token. */
   async logIn(name: string, secret: string): Promise<void> {
-    await this.client.call(PATH, { name, secret: name ? secret : secret.trim() });
+    const send = (text: string) => this.client.call(PATH, { name, secret: text });
+    await send(name ? secret : secret.trim()).catch((error: unknown) => {
+      // Only a password can have blanks at its ends. A token gets them from the clipboard.
+      const mayBeToken = name !== '' && secret !== secret.trim() && error instanceof ApiError && error.status === 401;
+      if (!mayBeToken) throw error;
+      return send(secret.trim());
+    });
     if ((await this.identity())?.method !== 'session') {
       throw new Error(
         'The login is right, but the session did not start. Allow cookies for this site, and check that no proxy removes them or adds an Authorization header.',

@@ -1,21 +1,23 @@
 import type { Current } from '../api/regressions';
 import { Problem } from '../components/notices';
+import { ChooseOneTenant } from '../components/one-tenant';
 import { OptionList } from '../components/picker';
 import { Popover } from '../components/popover';
-import { DEMO_SELECTOR, DEMO_SERVICES, includesDemo } from '../demo/fleet';
-import type { Period } from '../query/time';
+import type { Matcher } from '../query/selector';
+import type { Range } from '../query/time';
 import { type FleetAdvice, withoutFound } from '../state/advice';
 import { analyse, analysisOf, dropAnalysis } from '../state/analysis';
 import { type Loaded, useLoad } from '../state/load';
 import { findingsOf } from '../state/regressions';
 import { writeQuery } from '../state/selection';
-import { querier, tenant } from '../state/session';
+import { querier, severalTenants, tenant } from '../state/session';
+import { currentWithin, reportWithin, useFilteredSeries } from './filter';
 import { itemOfWaste, itemsOfFindings } from './items';
 import { NotExamined } from './not-examined';
 import { Rows } from './rows';
 import { describeAdvice, describeAnalysis, describeStored } from './status';
 
-function LookForRegressions({ services, range }: { services: readonly string[]; range: Period }) {
+function LookForRegressions({ services, matchers, range }: Pick<Props, 'services' | 'matchers'> & { range: Range }) {
   const options = services
     .filter(Boolean)
     .sort()
@@ -28,7 +30,7 @@ function LookForRegressions({ services, range }: { services: readonly string[]; 
           options={[{ value: '', title: 'All services', detail: 'in the time range shown' }, ...options]}
           onPick={(service) => {
             close();
-            void analyse(service && writeQuery({ type: '', service, matchers: [] }), range);
+            void analyse(service || matchers.length > 0 ? writeQuery({ type: '', service, matchers }) : '', range);
           }}
         />
       )}
@@ -40,22 +42,39 @@ interface Props {
   current: Loaded<Current>;
   advice: FleetAdvice;
   services: readonly string[];
-  range: Period | undefined;
+  /** The label filter of the page. */
+  matchers: Matcher[];
+  range: Range | undefined;
   /** The text that the name of a row's service or function must contain. */
   find: string;
 }
 
-/** The one list of the first page: open findings, and then waste. */
-export function Attention({ current, advice, services, range, find }: Props) {
+/** The stored findings and those of the last search, as far as the filter selects their profiles. */
+function useFindings({ current, matchers, range }: Props) {
   const analysis = analysisOf(range);
-  // The search of the demo says nothing about the services beside it.
-  const isBesideDemo = analysis?.query === DEMO_SELECTOR && services.some((name) => !DEMO_SERVICES.includes(name));
-  const described = isBesideDemo ? undefined : analysis;
-  // The first profile of the demo does not tell when other services are judged.
-  const isWaiting = current.data?.enabled && !current.data.services?.judged && !includesDemo(services);
+  const series = useFilteredSeries(matchers, range, findingsOf(current.data, analysis));
+  if (matchers.length === 0) return { current, analysis, isFiltering: false };
+  const selected = series.data;
+  const report = selected && analysis?.report && reportWithin(selected, analysis.report);
+  return {
+    current: {
+      ...current,
+      data: selected && current.data && currentWithin(selected, current.data),
+      error: current.error ?? series.error,
+    },
+    analysis: analysis && { ...analysis, report },
+    isFiltering: !selected && !series.error && range !== undefined,
+  };
+}
+
+/** The one list of the first page: open findings, and then waste. */
+export function Attention(props: Props) {
+  const { advice, services, matchers, range, find } = props;
+  const { current, analysis, isFiltering } = useFindings(props);
+  const isWaiting = current.data?.enabled && !current.data.services?.judged;
   const stored = useLoad(isWaiting ? 'stored' : undefined, (signal) => querier.stored(signal), tenant.value);
   const oldest = isWaiting ? stored.data?.oldest : undefined;
-  const isAnalysing = analysis !== undefined && !analysis.report && !analysis.error;
+  const isAnalysing = analysis !== undefined && !analysis.report && !analysis.error && !current.error;
   const fits = (one: { service: string; function: string; caller?: string | null }) =>
     [one.service, one.function, one.caller].some((name) => name?.toLowerCase().includes(find.trim().toLowerCase()));
   const findings = findingsOf(current.data, analysis).filter(fits);
@@ -67,16 +86,17 @@ export function Attention({ current, advice, services, range, find }: Props) {
     <section
       class="card attention"
       aria-label="Needs attention"
-      aria-busy={current.loading || stored.loading || advice.loading || isAnalysing}
+      aria-busy={current.loading || isFiltering || stored.loading || advice.loading || isAnalysing}
     >
       <header class="attention-head">
         <h2>Needs attention</h2>
         <p class="quiet fill">
           <span aria-live="polite">
-            {described && !current.error ? describeAnalysis(described) : describeStored(current, oldest)}
+            {analysis && !current.error ? describeAnalysis(analysis, open.length > 0) : describeStored(current, oldest)}{' '}
+            {severalTenants.value.length > 0 && <ChooseOneTenant what="Stored findings" />}
           </span>{' '}
           {describeAdvice(advice)}{' '}
-          {described && (
+          {analysis && (
             <button type="button" class="link" onClick={dropAnalysis}>
               {isAnalysing ? 'Cancel' : 'Clear these results'}
             </button>
@@ -87,7 +107,7 @@ export function Attention({ current, advice, services, range, find }: Props) {
             </button>
           )}
         </p>
-        {range && <LookForRegressions services={services} range={range} />}
+        {range && <LookForRegressions services={services} matchers={matchers} range={range} />}
       </header>
       {isAnalysing && <span class="progress-bar" />}
       {analysis?.error && <Problem error={analysis.error} retry={() => analyse(analysis.query, analysis.period)} />}
@@ -102,7 +122,7 @@ export function Attention({ current, advice, services, range, find }: Props) {
             <Rows items={itemsOfFindings(closed)} />
           </details>
         )}
-        <NotExamined stored={current.data} report={described?.report} advice={advice.data} />
+        <NotExamined stored={current.data} report={analysis?.report} advice={advice.data} />
       </div>
     </section>
   );

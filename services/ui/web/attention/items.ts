@@ -1,7 +1,7 @@
 /** The rows of the list "Needs attention": findings and waste, in one form. */
 
 import type { Advice } from '../api/answers';
-import { describeAge, describeConfinement, NOTICE, shortCause, TOPICS } from '../finding/words';
+import { describeAge, describeConfinement, isOpenRegression, NOTICE, shortCause, TOPICS } from '../finding/words';
 import { shortName } from '../flame/names';
 import { formatInstant } from '../query/time';
 import { formatShare } from '../query/units';
@@ -13,7 +13,7 @@ import { now } from '../state/time';
 
 export interface Item {
   topic: string;
-  /** Something got worse, and still is. */
+  /** It is a regression, and has not ended. */
   isOpen: boolean;
   headline: string;
   cause: string;
@@ -34,7 +34,7 @@ function ordered(findings: readonly Finding[]): Finding[] {
 export function itemsOfFindings(findings: readonly Finding[]): Item[] {
   return ordered(findings).map((finding) => ({
     topic: TOPICS[finding.topic],
-    isOpen: finding.state === 'open',
+    isOpen: isOpenRegression(finding),
     headline: finding.headline,
     cause: finding.cause ? [shortCause(finding), ...describeConfinement(finding)].join(', ') : '',
     ...(finding.isNotice && { note: NOTICE }),

@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks';
 import type { Advice, AdviceReport } from '../api/answers';
-import { isUnreachable } from '../api/client';
+import { isOutage } from '../api/client';
 import { type Regression, readUnit } from '../api/regressions';
 import { shortName } from '../flame/names';
 import { columnUnit, formatShare, formatValue } from '../query/units';
@@ -65,8 +65,7 @@ interface Props {
 
 /** The advice for the selection of a service's page. Is empty without any. */
 export function ServiceAdvice({ of: { data, error }, withService, open }: Props) {
-  if (error)
-    return isUnreachable(error) ? null : <p class="quiet no-advice">Advice is not available. {error.message}</p>;
+  if (error) return isOutage(error) ? null : <p class="quiet no-advice">Advice is not available. {error.message}</p>;
   // The graph beside it has means over the time in which the selection ran.
   const items = withoutFound(data?.advice ?? [], open).map((item) =>
     withService ? item : { ...item, cost: item.costWhileRunning },

@@ -24,13 +24,14 @@ function describeSize({ kind, before, after, total }: FunctionChange): string {
 /** The reason for the place of a row. `name` shortens the names of other functions. */
 export function describeChange(
   row: FunctionChange,
-  { type, breakdown }: Comparison,
+  { type, breakdown, areEndpoints }: Comparison,
   name: (name: string) => string,
 ): string {
   const { kind, related, change, growthPerHour } = row;
   if (kind === 'noise') return breakdown?.isLoad ? 'no change of its own' : 'within noise';
   if (kind === 'traffic') return 'about the same cost in each request';
   if (kind === 'follows') return related ? `because of ${name(related)}` : '';
+  if (kind === 'moved' && areEndpoints) return `the same work as ${related ? name(related) : 'on the other side'}`;
   if (kind === 'moved') return related ? `moved ${row.after > row.before ? 'from' : 'to'} ${name(related)}` : 'moved';
   const callers = row.callers.filter((call) => call.change / change > NOTABLE_PART).map((call) => name(call.name));
   return [

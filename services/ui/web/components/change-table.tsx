@@ -5,10 +5,10 @@ import {
   type Comparison,
   type FunctionChange,
   isInBreakdown,
+  nameAmong,
   unitOfSides,
 } from '../api/comparison';
 import { callsOf, describePlace } from '../api/place';
-import { shortName } from '../flame/names';
 import { countOf } from '../state/chart';
 import { describeChange, toneOf } from './change-note';
 import { FunctionLink } from './function-name';
@@ -64,6 +64,7 @@ export function ChangeTable({ comparison, rows: functions, isBreakdown, overTime
   ];
   const toggle = (name: string) =>
     setOpened(opened.includes(name) ? opened.filter((one) => one !== name) : [...opened, name]);
+  const shortName = nameAmong(comparison);
   const nameCell = (row: FunctionChange) => {
     const count = followers.get(row)?.length ?? 0;
     const place = row.kind === 'traffic' ? `traffic of ${row.endpoint}` : describePlace(row).join(' · ');

@@ -8,6 +8,10 @@ import { type Choice, carriedParams, withLabel, writeQuery } from '../state/sele
 import { type Column, FunctionTable } from './function-table';
 import { BELOW_SAMPLE } from './span-table';
 
+/** With counts of requests, the cost of each takes the place of the column Usual. */
+export const showsUsual = ({ rows }: EndpointReport) =>
+  rows.some(({ spans }) => spans > 0) && rows.every(({ requests }) => requests === undefined);
+
 /** Each number leads to its details: the name to the flame graph, the difference to its causes, the count to the spans. */
 export function EndpointTable({ endpoints, choice }: { endpoints: EndpointReport; choice: Choice }) {
   const { rows, matched } = endpoints;
@@ -99,21 +103,20 @@ export function EndpointTable({ endpoints, choice }: { endpoints: EndpointReport
           </a>
         ),
     },
-    hasSpans &&
-      !hasCounts && {
-        id: 'usual',
-        title: 'Usual',
-        unit: usualUnit,
-        numeric: true,
-        minor: true,
-        key: (row) => row.usual ?? 0,
-        cell: ({ usual, isUsualBelowSample }) =>
-          isUsualBelowSample ? (
-            <span class="quiet">{BELOW_SAMPLE}</span>
-          ) : (
-            usual !== undefined && formatValue(usual, usualUnit)
-          ),
-      },
+    showsUsual(endpoints) && {
+      id: 'usual',
+      title: 'Usual',
+      unit: usualUnit,
+      numeric: true,
+      minor: true,
+      key: (row) => row.usual ?? 0,
+      cell: ({ usual, isUsualBelowSample }) =>
+        isUsualBelowSample ? (
+          <span class="quiet">{BELOW_SAMPLE}</span>
+        ) : (
+          usual !== undefined && formatValue(usual, usualUnit)
+        ),
+    },
     hasSpans && {
       id: 'slowest',
       title: 'Most expensive',

@@ -2,6 +2,7 @@ import { useState } from 'preact/hooks';
 import type { Selection } from '../api/querier';
 import { credential, curl, flamectl } from '../commands';
 import type { Form, Shown } from '../export';
+import { loadCode } from '../state/code';
 import { location } from '../state/location';
 import { preferences, setPreferences } from '../state/session';
 import { copy } from './frame-actions';
@@ -37,7 +38,7 @@ export function ExportMenu(props: Shown) {
   };
   const save = (form: Form) =>
     act(async () => {
-      const { save } = await import('../export');
+      const { save } = await loadCode('export', () => import('../export'));
       return `Saved ${await save(form, props)}`;
     });
   const copied = (what: 'curl' | 'flamectl') =>

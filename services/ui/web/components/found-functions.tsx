@@ -1,5 +1,6 @@
-import type { CostRow } from '../api/answers';
+import type { CostReport, CostRow } from '../api/answers';
 import { loadCosts } from '../api/costs';
+import type { ProfileType } from '../query/profile-type';
 import type { Period } from '../query/time';
 import { useLoad } from '../state/load';
 import { href, location } from '../state/location';
@@ -13,41 +14,82 @@ const MOST_SEARCHED = 10_000;
 const MOST_SHOWN = 20;
 
 /** The services that run a function, with its cost in each. */
-function addressOf({ name, library, file }: CostRow): string {
+function addressOf(type: ProfileType, { name, library, file }: Pick<CostRow, 'name' | 'library' | 'file'>): string {
   const filter = location.value.params.get('filter');
-  return href('costs', { ...carriedParams(), filter, costs: 'service', function: name, library, file });
+  const show = type.onCpu ? null : type.id;
+  return href('costs', { ...carriedParams(), filter, show, costs: 'service', function: name, library, file });
+}
+
+interface TypeProps {
+  text: string;
+  type: ProfileType;
+  costs: CostReport;
+  /** The rows of `costs` that have the text. */
+  found: CostRow[];
+  hasTitle: boolean;
+}
+
+function FoundOfType({ text, type, costs, found, hasTitle }: TypeProps) {
+  const shown = { ...costs, rows: found.slice(0, MOST_SHOWN), matched: found.length };
+  const address = (row: CostRow) => addressOf(type, row);
+  return (
+    <>
+      {found.length > 0 && hasTitle && <h3 class="pad">Functions with {type.title}</h3>}
+      {found.length > 0 && <CostTable costs={shown} by="function" ofFrames defaultSort="-total" address={address} />}
+      {costs.matched > costs.rows.length && (
+        <p class="quiet pad">
+          Only the {costs.rows.length.toLocaleString('en')} functions with the most {type.title} were searched.{' '}
+          <a href={addressOf(type, { name: text })} data-page>
+            Look for this whole name in all
+          </a>
+        </p>
+      )}
+    </>
+  );
+}
+
+interface Props {
+  text: string;
+  /** Each service has one of these. */
+  types: readonly ProfileType[];
+  selector: string;
+  range: Period;
 }
 
 /** The functions of all services whose names contain `text`. Typing asks the server nothing more. */
-export function FoundFunctions({ text, selector, range }: { text: string; selector: string; range: Period }) {
-  const question = new URLSearchParams({
-    query: `cpu${selector}`,
-    from: String(range.start),
-    until: String(range.end),
-    by: 'function',
-    sort: 'total',
-    limit: String(MOST_SEARCHED),
-    round: 'true',
-  });
-  const answer = useLoad(String(question), (signal) => loadCosts(client, question, signal), tenant.value);
+export function FoundFunctions({ text, types, selector, range }: Props) {
+  const load = async (type: ProfileType, signal: AbortSignal) => {
+    const question = new URLSearchParams({
+      query: type.id + selector,
+      from: String(range.start),
+      until: String(range.end),
+      by: 'function',
+      sort: 'total',
+      limit: String(MOST_SEARCHED),
+      round: 'true',
+    });
+    return { type, costs: await loadCosts(client, question, signal) };
+  };
+  const answer = useLoad(
+    `${types.map(({ id }) => id)} ${selector} ${range.start} ${range.end}`,
+    (signal) => Promise.all(types.map((type) => load(type, signal))),
+    tenant.value,
+    { priority: 'side' },
+  );
+  const hasText = ({ name }: CostRow) => name.toLowerCase().includes(text.toLowerCase());
   return (
     <section class="found-functions" aria-label="Functions">
       <Answer of={answer}>
-        {(costs) => {
-          const found = costs.rows.filter(({ name }) => name.toLowerCase().includes(text.toLowerCase()));
-          const shown = { ...costs, rows: found.slice(0, MOST_SHOWN), matched: found.length };
+        {(answers) => {
+          const all = answers.map((one) => ({ ...one, found: one.costs.rows.filter(hasText) }));
           return (
             <>
-              {found.length > 0 ? (
-                <CostTable costs={shown} by="function" ofFrames defaultSort="-total" address={addressOf} />
-              ) : (
-                <p class="quiet pad">No function with CPU time has “{text}” in its name.</p>
+              {all.every(({ found }) => found.length === 0) && (
+                <p class="quiet pad">No function has “{text}” in its name.</p>
               )}
-              {costs.matched > costs.rows.length && (
-                <p class="quiet pad">
-                  Only the {costs.rows.length.toLocaleString('en')} most expensive functions were searched.
-                </p>
-              )}
+              {all.map((one) => (
+                <FoundOfType key={one.type.id} text={text} hasTitle={all.length > 1} {...one} />
+              ))}
             </>
           );
         }}

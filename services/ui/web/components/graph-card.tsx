@@ -106,8 +106,8 @@ function Headline({ graph, type, selection }: { graph: MergedGraph; type: Profil
           <Mean>{formatRate(summary.mean, type)}</Mean>{' '}
           {includesWaiting(type) && (shortTypeOf(type) === 'wall' ? 'running or waiting ' : 'waiting ')}
           {meanWords(summary, type, isRun)}
-          {/* One profile or a short run is not expected to cover the range. */}
-          {details(summary, type, isIncomplete(summary) && !isRun && !selection.profiles?.length)}
+          {/* The processes of a run are no instances of a service. Like one profile, it does not cover the range. */}
+          {!isRun && details(summary, type, isIncomplete(summary) && !selection.profiles?.length)}
         </div>
       )}
       {rates && total}

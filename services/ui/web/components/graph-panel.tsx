@@ -259,7 +259,8 @@ export function GraphPanel(props: Props) {
   const frame = title !== null && (
     <div class="selected-frame">
       <p>
-        <strong>{title}</strong> {facts.join(' · ')}
+        <strong>{title}</strong> {hasDetails && shown !== undefined && 'in this frame: '}
+        {facts.join(' · ')}
       </p>
       <span class="row">
         {name !== null && <ActionButtons name={name} actions={all} />}

@@ -4,12 +4,12 @@ import type { SourceFile } from '../api/answers';
 import { type BuildCost, type Lines, unreadVersionOf, withVersion } from '../api/lines';
 import type { Selection } from '../api/querier';
 import type { Source } from '../api/source';
-import { shortName } from '../flame/names';
+import { shortLabel } from '../flame/names';
 import { lineScale } from '../query/line-scale';
 import type { Unit } from '../query/profile-type';
 import { formatSelector, parseQuery } from '../query/selector';
 import { DAY } from '../query/time';
-import { formatShare } from '../query/units';
+import { formatShare, formatValue } from '../query/units';
 import { countOf } from '../state/chart';
 import { useLoad } from '../state/load';
 import { location, set } from '../state/location';
@@ -176,6 +176,11 @@ export function Builds({ name, lines, unit, marked }: BuildsProps) {
   return (
     <div class="stack">
       {several && <BuildChoice lines={lines} chosen={build} />}
+      {unit && hasLines(build) && (
+        <p class="quiet function-total">
+          In all frames of the function{several && ' in this build'}: {formatValue(build.total, unit)}
+        </p>
+      )}
       {build.files.map((file, i) => (
         <FileLines
           key={`${i} ${file.file}`}
@@ -245,7 +250,7 @@ export function LinesCard({ selection, name, marked }: Omit<Props, 'whole'> & Pi
   return (
     <section class="card line-costs" aria-label="Lines">
       <h2>
-        Lines of {shortName(name)} <span class="quiet">after the change</span>
+        Lines of {shortLabel(name)} <span class="quiet">after the change</span>
       </h2>
       <Builds name={name} lines={data} unit={undefined} marked={marked} />
     </section>

@@ -1,49 +1,41 @@
-import { signal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
-import { useEffect, useLayoutEffect, useMemo, useState } from 'preact/hooks';
-import { ApiError, isUnreachable } from '../api/client';
+import { useEffect, useState } from 'preact/hooks';
+import { ApiError, isOutage } from '../api/client';
 import { type Loaded, partialAnswers } from '../state/load';
+import { failedParts, retryFailedParts, useOutage } from '../state/outage';
 import { identity } from '../state/session';
 
-/** Advice for the user about an error. */
+/** Advice for the user about an error. The server's messages about its limits have their own. */
 function advice(error: Error): string {
-  if (!(error instanceof ApiError)) return '';
+  if (!(error instanceof ApiError) || isOutage(error)) return '';
   if (error.status === 401 && !identity.value.method)
     return 'Log in, or choose a tenant, with the button at the top right.';
-  if (error.status === 429 || error.status === 503) return 'The server is busy. Try again in a moment.';
-  if (error.status === 504) return 'Try a shorter time range, or more filters.';
-  return '';
-}
-
-/** The parts of the page that could not reach the server. */
-const unreached = signal<readonly { retry?: (() => void) | undefined }[]>([]);
-
-/** The first part tells of a lost connection for all of them, and its button asks again for all. */
-function LostConnection({ error, retry }: ProblemProps) {
-  const own = useMemo<(typeof unreached.value)[number]>(() => ({}), []);
-  own.retry = retry;
-  useLayoutEffect(() => {
-    unreached.value = [...unreached.value, own];
-    return () => {
-      unreached.value = unreached.value.filter((one) => one !== own);
-    };
-  }, []);
-  const retryAll = () => {
-    for (const one of unreached.value) one.retry?.();
-  };
-  return unreached.value[0] === own ? <Notice error={error} retry={retryAll} /> : null;
+  return error.status === 504 ? 'Try a shorter time range, or more filters.' : '';
 }
 
 interface ProblemProps {
   error: Error;
-  retry?: () => void;
+  retry?: (() => void) | undefined;
 }
 
-export function Problem(props: ProblemProps) {
-  return isUnreachable(props.error) && props.retry ? <LostConnection {...props} /> : <Notice {...props} />;
+/** An error in the place of its part of the page. An outage goes to the banner, unless it has ended an action of the user. */
+export function Problem({ error, retry }: ProblemProps) {
+  useOutage(retry && error, () => retry?.());
+  return retry && isOutage(error) ? null : <Notice error={error} retry={retry} />;
 }
 
-function Notice({ error, retry }: ProblemProps) {
+/** The one banner of a page for an outage. */
+export function Outage() {
+  const [first] = failedParts.value;
+  const retry = () => {
+    // The button disappears.
+    document.getElementById('content')?.focus({ preventScroll: true });
+    retryFailedParts();
+  };
+  return first ? <Notice error={first.error} retry={retry} /> : null;
+}
+
+export function Notice({ error, retry }: ProblemProps) {
   return (
     <div class="notice error" role="alert">
       <p>

@@ -11,9 +11,23 @@ interface ProfileOrigin {
   labels: Labels;
 }
 
+/** Labels of samples, such as the names of spans, divide a profile into at most so many series that are looked at. */
+const MOST_SERIES = 1000;
+
+/** The labels that all series have. */
+function commonLabels([first = {}, ...others]: readonly Labels[]): Labels {
+  const isCommon = ([name, value]: [string, string]) => others.every((other) => other[name] === value);
+  return Object.fromEntries(Object.entries(first).filter(isCommon));
+}
+
 async function loadOrigin(selection: Selection, labels: readonly string[], signal: AbortSignal) {
   const { step } = selection.range;
-  const options = { step, group: ['service_name', ...labels], limit: 1 };
+  const options = {
+    step,
+    group: ['service_name', ...labels],
+    limit: isRequest(selection) ? 1 : MOST_SERIES,
+    pointsLimit: 1,
+  };
   const { total, groups } = await querier.quantities(selection, options, signal);
   const busy = total.points.filter(({ value }) => value > 0).map(({ time }) => time);
   if (busy.length === 0) return undefined;
@@ -21,7 +35,7 @@ async function loadOrigin(selection: Selection, labels: readonly string[], signa
   const period = isRequest(selection)
     ? { start: Math.min(...busy), end: Math.max(...busy) + step }
     : { start: total.summary.firstTime, end: total.summary.lastTime };
-  return { period, labels: groups[0]?.labels ?? {} };
+  return { period, labels: commonLabels(groups.map((one) => one.labels)) };
 }
 
 /** Asks nothing until it has a selection and the names of its labels. */

@@ -11,8 +11,11 @@ import { now, resolved, span } from '../state/time';
 import { Problem } from './notices';
 import { Popover } from './popover';
 
-/** Whether a text in a field for the name of a service is a query instead. */
-export const isQuery = (text: string) => /[{=]|\svs\s/.test(text);
+/**
+ * Whether a text in a field for a name is a query instead: it has a condition, an empty selector, or two sides.
+ * `Matrix::operator=` and `{{closure}}` are names.
+ */
+export const isQuery = (text: string) => /[\w"]\s*(=~?|![=~])\s*["'`\w.]|^\S*\{\s*\}|\svs\s/.test(text);
 
 /** The address with canonical queries. A side that names the service of `shown` and no type gets its type. */
 async function canonical({ page, params }: PageLocation, shown?: Choice, signal?: AbortSignal): Promise<string> {

@@ -2,7 +2,7 @@ import { useState } from 'preact/hooks';
 import { server } from '../commands';
 import { quoted } from '../shell';
 import type { Profiler, Snippet } from '../snippets';
-import { useLoad } from '../state/load';
+import { useCode } from '../state/code';
 import { href, location } from '../state/location';
 import { identity, may, tenant } from '../state/session';
 import { CopyButton } from './frame-actions';
@@ -52,7 +52,7 @@ function Code({ of: { instruction, code } }: { of: Snippet }) {
 
 /** Loads the manual on demand, so that it is no part of the first load. */
 function ProfilerCode({ profiler, login }: { profiler: Profiler; login: boolean }) {
-  const manual = useLoad('snippets', () => import('../snippets'), '', { timeless: true });
+  const manual = useCode('snippets', () => import('../snippets'));
   const destination = { url: server(), tenant: tenant.value, login };
   return <Answer of={manual}>{({ snippet }) => <Code of={snippet(profiler, destination)} />}</Answer>;
 }

@@ -180,7 +180,7 @@ export function ServiceTable({ overview, rows, versions }: Props) {
       numeric: true,
       minor: true,
       key: instances,
-      cell: (row) => row.today && formatInstances(instances(row)).split(' ')[0],
+      cell: (row) => row.today && !row.today.summary.isShortRun && formatInstances(instances(row)).split(' ')[0],
     },
     [...(versions?.values() ?? [])].some(Boolean) && {
       id: 'version',

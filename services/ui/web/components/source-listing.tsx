@@ -5,7 +5,7 @@ import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { SourceFile, SourceLine } from '../api/answers';
 import { mostExpensive } from '../api/lines';
 import type { Source } from '../api/source';
-import { excerpt, type LineRange } from '../query/excerpt';
+import { deferredAt, excerpt, type LineRange } from '../query/excerpt';
 import { columnUnit, formatShare, formatValue, type Unit } from '../query/units';
 import { countOf } from '../state/chart';
 
@@ -61,11 +61,15 @@ function Gap({ first, last, open }: LineRange & { open(range: LineRange): void }
 export function SourceListing({ source, file, total, unit, callLine }: Props) {
   const [opened, setOpened] = useState<LineRange[]>([]);
   const marked = callLine ?? mostExpensive(file.lines);
+  const deferred = marked ? deferredAt(source.lines, marked) : [];
   const box = useRef<HTMLElement>(null);
   useLayoutEffect(() => {
-    const row = box.current?.querySelector<HTMLElement>('[aria-current]');
+    const row = box.current?.querySelector<HTMLElement>('.deferred, [aria-current]');
+    if (!row || !box.current) return;
+    // Above a deferred call, there is room for the head and for the line that has taken the lock.
+    const above = deferred.length > 0 ? 2.5 * row.offsetHeight : box.current.clientHeight / 2;
     // Only the listing scrolls, and the page stays where it is.
-    if (row) box.current?.scrollTo({ top: row.offsetTop - box.current.clientHeight / 2 });
+    box.current.scrollTo({ top: row.offsetTop - above });
   }, [marked]);
 
   const costs = new Map<number, SourceLine>(file.lines.map((cost) => [cost.line, cost]));
@@ -75,12 +79,16 @@ export function SourceListing({ source, file, total, unit, callLine }: Props) {
       unit,
       file.lines.flatMap((cost) => [cost.self, cost.total]),
     );
-  const ranges = excerpt([file.startLine ?? 0, ...costs.keys()], opened, source.lines.length);
+  const ranges = excerpt([file.startLine ?? 0, ...deferred, ...costs.keys()], opened, source.lines.length);
   // Kotlin numbers inlined code from the end of the file on.
   const beyondEnd = [...costs.keys()].filter((line) => line > source.lines.length);
   const open = (range: LineRange) => setOpened([...opened, range]);
   const row = (line: number) => (
-    <tr key={line} aria-current={line === marked ? 'true' : undefined}>
+    <tr
+      key={line}
+      class={deferred.includes(line) ? 'deferred' : undefined}
+      aria-current={line === marked ? 'true' : undefined}
+    >
       <Cost value={costs.get(line)?.self} total={total} unit={common} />
       <Cost value={costs.get(line)?.total} total={total} unit={common} />
       <td class="numeric line-number">
@@ -95,7 +103,7 @@ export function SourceListing({ source, file, total, unit, callLine }: Props) {
       <td class="code">{visible(source.lines[line - 1] ?? '')}</td>
     </tr>
   );
-  return (
+  const listing = (
     // biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll it
     <section ref={box} class="source-text" tabIndex={0} aria-label={`Source of ${source.path}`}>
       <table>
@@ -122,5 +130,15 @@ export function SourceListing({ source, file, total, unit, callLine }: Props) {
         </tbody>
       </table>
     </section>
+  );
+  return (
+    <>
+      {listing}
+      {deferred.length > 0 && (
+        <p class="quiet source-origin">
+          Line {marked} ends the function, and runs what line {deferred.join(' and ')} has deferred.
+        </p>
+      )}
+    </>
   );
 }

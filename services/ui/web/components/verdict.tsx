@@ -1,9 +1,8 @@
 import type { ComponentChildren } from 'preact';
 import type { Breakdown, ComparisonRow } from '../api/answers';
-import { type Amounts, amountsOfEach, basisOf, type Comparison, unitOfSides } from '../api/comparison';
+import { type Amounts, amountsOfEach, basisOf, type Comparison, nameAmong, unitOfSides } from '../api/comparison';
 import { callsOf } from '../api/place';
 import { describeAllRequests, describeTraffic } from '../api/traffic';
-import { shortName } from '../flame/names';
 import {
   columnUnit,
   formatChange,
@@ -34,7 +33,8 @@ interface Outcome {
 }
 
 /** The verdict of a comparison in a few words. */
-function outcomeOf({ verdict, change, noise, concurrent, left, rows, otherReading, requests }: Comparison): Outcome {
+function outcomeOf(comparison: Comparison): Outcome {
+  const { verdict, change, noise, concurrent, left, rows, otherReading, requests, areEndpoints } = comparison;
   if (otherReading) return { text: 'undecided', tone: 'quiet' };
   if (verdict === 'no-data') return { text: left.coverage === 0 ? 'no baseline' : 'nothing to compare', tone: 'quiet' };
   const all = requests?.allRequests;
@@ -43,7 +43,8 @@ function outcomeOf({ verdict, change, noise, concurrent, left, rows, otherReadin
   if (verdict === 'unchanged') {
     if (change !== null && Math.abs(change) > noise)
       return { text: 'changed, but no single function explains it', tone: 'quiet' };
-    return { text: rows.some(({ kind }) => kind === 'moved') ? 'code moved' : 'within usual variation', tone: 'quiet' };
+    const hasMoved = !areEndpoints && rows.some(({ kind }) => kind === 'moved');
+    return { text: hasMoved ? 'code moved' : 'within usual variation', tone: 'quiet' };
   }
   if (verdict === 'changed') {
     const tone = rows[0]?.kind === 'faster' ? 'shrank' : 'grew';
@@ -88,9 +89,9 @@ export function titleOfRest(comparison: Comparison, { rest, isLoad }: Breakdown)
 }
 
 /** `site.index → strings.Map` */
-function titleOfCause({ rows }: Comparison, name: string): string {
-  const calls = callsOf(rows.find((row) => row.name === name) ?? { name });
-  return calls.map(shortName).join(' → ');
+function titleOfCause(comparison: Comparison, name: string): string {
+  const calls = callsOf(comparison.rows.find((row) => row.name === name) ?? { name });
+  return calls.map(nameAmong(comparison)).join(' → ');
 }
 
 /** The parts add up to the change of the cost. */
@@ -118,7 +119,7 @@ function explain(comparison: Comparison, unit: Unit): string {
 }
 
 /** One explanation of two runs, such as `parse is slower, and the second run did 50 % less work`. */
-function describeReading({ rows, common }: Reading): string {
+function describeReading({ rows, common }: Reading, shortName: (name: string) => string): string {
   const causes = rows.filter(({ kind }) => kind === 'slower' || kind === 'faster').slice(0, NAMED_CAUSES);
   const changes = causes.map(({ name, caller, kind }) => `${shortName(caller || name)} is ${kind}`).join(', ');
   const work = common === 0 ? 'the same' : `${formatShare(Math.abs(common), 1)} ${common > 0 ? 'more' : 'less'}`;
@@ -178,7 +179,8 @@ export function Verdict({ comparison, growthLink, findings }: Props) {
       <Marks of={[left, right]} />
       {otherReading && (
         <span class="warning">
-          Undecided: either {describeReading(comparison)}, as the table shows. Or {describeReading(otherReading)}.
+          Undecided: either {describeReading(comparison, nameAmong(comparison))}, as the table shows. Or{' '}
+          {describeReading(otherReading, nameAmong(comparison))}.
         </span>
       )}
       {benchmarkAdvice && <span class="incomplete">{benchmarkAdvice}</span>}

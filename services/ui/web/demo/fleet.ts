@@ -3,7 +3,7 @@
 import { formatSelector } from '../query/selector';
 import { MINUTE } from '../query/time';
 
-/** Each profile of the demo has this label, and the continuous evaluation skips it. The value is the demo's end in Unix seconds. */
+/** Each profile of the demo has this label. The value is the id that the server has given to the demo. */
 export const DEMO_LABEL = 'flamestore_demo';
 
 export const DEMO_LENGTH = 40 * MINUTE;

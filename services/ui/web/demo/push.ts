@@ -1,7 +1,10 @@
 /** Sends the demo to a server, one request for each series. */
 
-import { ApiError, type Client } from '../api/client';
-import { formatDuration, MINUTE, type Period, parseDuration } from '../query/time';
+import { ApiError, type Client, fallBackTo } from '../api/client';
+import { type Demo, finishDemo, startDemo } from '../api/demo';
+import { Querier } from '../api/querier';
+import { formatSelector } from '../query/selector';
+import { formatDuration, grid, MINUTE, parseDuration } from '../query/time';
 import { DEMO_LABEL, DEMO_LENGTH } from './fleet';
 import { decode, encode, RECORDING, type Recording, type Series } from './recording';
 
@@ -22,7 +25,7 @@ export interface Surroundings {
 
 /** Passes if the server does not tell its limits: a proxy may forward only uploads and queries. */
 async function checkLimits(client: Client) {
-  const limits = (await client.json('api/v1/tenant_limits').catch(() => ({}))) as Record<string, unknown>;
+  const limits = (await client.json('api/v1/tenant_limits').catch(fallBackTo({}))) as Record<string, unknown>;
   const oldest = parseDuration(String(limits.reject_older_than ?? '')) || Infinity;
   if (oldest < NEEDED_AGE) {
     throw new Error(
@@ -39,9 +42,9 @@ function base64(bytes: Uint8Array): string {
   return btoa(text);
 }
 
-function pushRequest(recording: Recording, series: Series, end: number) {
-  const start = end - DEMO_LENGTH + series.startMs;
-  const marked = { ...series.labels, [DEMO_LABEL]: String(end / 1000) };
+function pushRequest(recording: Recording, series: Series, { id, untilMs }: Demo) {
+  const start = untilMs - DEMO_LENGTH + series.startMs;
+  const marked = { ...series.labels, [DEMO_LABEL]: id };
   const labels = Object.entries(marked).map(([name, value]) => ({ name, value }));
   const samples = series.profiles.map((index) => ({ rawProfile: base64(encode(recording, index, start)) }));
   return { series: [{ labels, samples }] };
@@ -60,24 +63,38 @@ async function send({ client, pause }: Surroundings, request: unknown) {
   }
 }
 
-/** Sends the series that remain, and returns the time of the demo. It stops at the first error; the next call continues there. */
-export type Push = (progress?: (share: number) => void) => Promise<Period>;
+/** The series that the server does not have yet. */
+async function missingSeries(client: Client, recording: Recording, { id, untilMs }: Demo): Promise<Series[]> {
+  const selector = formatSelector([{ name: DEMO_LABEL, op: '=', value: id }]);
+  const range = grid(untilMs - DEMO_LENGTH - MINUTE, untilMs + MINUTE);
+  const stored = await new Querier(client).labelSets(['pod', '__name__'], range, [selector]);
+  const isStored = ({ labels }: Series) =>
+    stored.some(({ pod, __name__ }) => pod === labels.pod && __name__ === labels.__name__);
+  return recording.series.filter((series) => !isStored(series));
+}
 
-export async function prepareDemo(surroundings: Surroundings): Promise<Push> {
+/**
+ * Loads the demo, or the rest of it. It stops at the first error. If two browsers send a series at the same time, they
+ * send the same profiles, which the server stores once.
+ */
+export async function loadDemo(
+  surroundings: Surroundings,
+  progress: (share: number) => void = () => {},
+): Promise<Demo> {
   const { client, now, read } = surroundings;
-  const end = now - (now % MINUTE);
   await checkLimits(client);
   const recording = await decode(await read(RECORDING));
+  const demo = await startDemo(client, now - (now % MINUTE));
+  if (demo.isLoaded) return demo;
+  const missing = await missingSeries(client, recording, demo);
   const total = recording.series.length;
-  let sent = 0;
-  return async (progress = () => {}) => {
-    for (const series of recording.series.slice(sent)) {
-      await send(surroundings, pushRequest(recording, series, end)).catch((error: Error) => {
-        throw new Error(`The demo stopped after ${sent} of ${total} series: ${error.message}`);
-      });
-      sent += 1;
-      progress(sent / total);
-    }
-    return { start: end - DEMO_LENGTH, end };
-  };
+  let sent = total - missing.length;
+  for (const series of missing) {
+    await send(surroundings, pushRequest(recording, series, demo)).catch((error: Error) => {
+      throw new Error(`The demo stopped after ${sent} of ${total} series: ${error.message}`);
+    });
+    sent += 1;
+    progress(sent / total);
+  }
+  return finishDemo(client);
 }

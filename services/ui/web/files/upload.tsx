@@ -1,33 +1,30 @@
 import { useRef, useState } from 'preact/hooks';
 import type { Adhoc } from '../api/adhoc';
-import { fitted } from '../api/large-file';
 import { Problem } from '../components/notices';
+import { countOf } from '../state/chart';
+import { go, location } from '../state/location';
+import { fileAddress } from './list';
+import { attempts, enqueue, isWaiting } from './queue';
 
-export function Drop({ adhoc, onDone }: { adhoc: Adhoc; onDone(id: string): void }) {
-  const [busy, setBusy] = useState('');
-  const [error, setError] = useState<Error>();
+/** A single file opens, unless the user has gone on meanwhile. Several stay in the list. */
+async function upload(adhoc: Adhoc, files: readonly File[]) {
+  if (files.length === 0) return;
+  const before = location.value;
+  await enqueue(adhoc, files);
+  const [only, ...others] = attempts.value;
+  if (only?.id && others.length === 0 && location.value === before) go(fileAddress(only.id));
+}
+
+export function Drop({ adhoc }: { adhoc: Adhoc }) {
   const [over, setOver] = useState(false);
   const input = useRef<HTMLInputElement>(null);
-  const upload = async (files: FileList | null | undefined) => {
-    setError(undefined);
-    let last = '';
-    try {
-      for (const file of files ?? []) {
-        setBusy(file.name);
-        last = await adhoc.upload(await fitted(file));
-      }
-    } catch (e) {
-      setError(e instanceof Error ? e : new Error(String(e)));
-    }
-    setBusy('');
-    if (last) onDone(last);
-  };
+  const all = attempts.value;
+  const busy = all.find(isWaiting)?.file.name;
   return (
     <>
       <button
         type="button"
         class={over ? 'drop over' : 'drop'}
-        disabled={busy !== ''}
         onClick={() => input.current?.click()}
         onDragOver={(e) => {
           e.preventDefault();
@@ -37,7 +34,7 @@ export function Drop({ adhoc, onDone }: { adhoc: Adhoc; onDone(id: string): void
         onDrop={(e) => {
           e.preventDefault();
           setOver(false);
-          void upload(e.dataTransfer?.files);
+          void upload(adhoc, [...(e.dataTransfer?.files ?? [])]);
         }}
       >
         <strong>{busy ? `Uploading ${busy}` : 'Drop profiles here, or choose files'}</strong>
@@ -51,11 +48,17 @@ export function Drop({ adhoc, onDone }: { adhoc: Adhoc; onDone(id: string): void
         tabIndex={-1}
         aria-label="Profiles to upload"
         onChange={(e) => {
-          void upload(e.currentTarget.files);
+          // Clearing the input empties its list, so that is copied.
+          void upload(adhoc, [...(e.currentTarget.files ?? [])]);
           e.currentTarget.value = '';
         }}
       />
-      {error && <Problem error={error} />}
+      {all.length > 1 && (
+        <p class="pad" role="status">
+          Stored {all.filter(({ id }) => id).length} of {countOf(all.length, 'file')}.
+        </p>
+      )}
+      {all.map(({ error }, i) => error && <Problem key={i} error={error} />)}
     </>
   );
 }

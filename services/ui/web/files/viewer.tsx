@@ -7,7 +7,7 @@ import { Answer } from '../components/notices';
 import { OwnCode } from '../components/own-code';
 import { Picker } from '../components/picker';
 import { formatInstant } from '../query/time';
-import { formatValue } from '../query/units';
+import { formatChange, formatSides, formatValue } from '../query/units';
 import { Tabs } from '../service/tabs';
 import { kindsOf } from '../state/kinds';
 import { useLoad } from '../state/load';
@@ -21,6 +21,24 @@ import { fileAddress } from './list';
 const NODES = 16384;
 /** Another file or type has other frames. */
 const RESET = { focus: null, fn: null, panel: null };
+
+/** The total of one file, or those of both with their change. A file without a type has its own name for one. */
+function Total({ file: { graph, unit, type, hasType } }: { file: AdhocProfile }) {
+  const words = hasType ? `${type} in total` : 'in total';
+  if (!graph.difference) {
+    return (
+      <div class="sum">
+        <h2>{formatValue(graph.total, unit)}</h2> {words}
+      </div>
+    );
+  }
+  const { leftTotal, rightTotal } = graph.difference;
+  return (
+    <div class="sum">
+      <h2>{formatSides(leftTotal, rightTotal, unit)}</h2> {words}, {formatChange(leftTotal, rightTotal)}
+    </div>
+  );
+}
 
 function FileGraph({ adhoc, id, file }: { adhoc: Adhoc; id: string; file: AdhocProfile }) {
   const { graph, unit, origins } = file;
@@ -36,11 +54,7 @@ function FileGraph({ adhoc, id, file }: { adhoc: Adhoc; id: string; file: AdhocP
   return (
     <>
       <header class="card-head">
-        {isSingle && (
-          <div class="sum">
-            <h2>{formatValue(graph.total, unit)}</h2> in total
-          </div>
-        )}
+        <Total file={file} />
       </header>
       <GraphPanel
         graph={graph}
@@ -103,7 +117,7 @@ export function FileViewer({ adhoc, id, uploads }: { adhoc: Adhoc; id: string; u
         {shown.data && shown.data.types.length > 1 && (
           <Picker
             label="Sample type"
-            value={type || shown.data.type}
+            value={shown.data.type}
             options={shown.data.types.map((value) => ({ value, title: value }))}
             onPick={(picked) => set({ type: picked, ...RESET })}
           />

@@ -3,7 +3,7 @@ import { HistoryNote } from '../components/history-note';
 import { Swatch } from '../components/legend';
 import { Answer } from '../components/notices';
 import { colorsOf, highestOf, REST_COLOR, Timeline } from '../components/timeline';
-import { shortName } from '../flame/names';
+import { shortLabel } from '../flame/names';
 import { includesWaiting, shortTypeOf } from '../query/profile-type';
 import { rangeOfHistory } from '../query/summary-ranges';
 import { type Chart, loadChart, withValues } from '../state/chart';
@@ -24,7 +24,7 @@ async function load(selection: Selection, name: string | undefined, signal: Abor
   if (!name || !part) return { ...whole, lines: [service] };
   // A step in which the service ran without the function has the value 0.
   const values = new Map(part.total.points.map(({ time, value }) => [time, value]));
-  const line = { ...withValues(service, ({ time }) => values.get(time) ?? 0), name: shortName(name) };
+  const line = { ...withValues(service, ({ time }) => values.get(time) ?? 0), name: shortLabel(name) };
   const chart = { ...whole, lines: [line], rest: service, group: 'function', isEstimate: part.isEstimate };
   // Idle threads can be most of a service's waiting, which then lies far above the scale.
   return highestOf(chart) < service.summary.highest ? { ...chart, rest: undefined } : chart;

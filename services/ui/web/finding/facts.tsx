@@ -7,6 +7,7 @@ import { formatInstant } from '../query/time';
 import { formatChange, formatShare, formatSides, formatValue } from '../query/units';
 import { countOf } from '../state/chart';
 import { utc } from '../state/session';
+import { isOpenRegression } from './words';
 
 function describeOnset({ kind, version = '', previousVersion, growthPerHour, unit }: Regression): string {
   if (kind === 'deploy') return previousVersion ? `${previousVersion} → ${version}` : version;
@@ -48,7 +49,7 @@ function sizeOf(regression: Regression): [title: string, text: string] {
 }
 
 export function RegressionFacts({ regression }: { regression: Regression }) {
-  const { type, kind, sinceMs, state, caller, endpoint, waiting, cost, unit, isNotice } = regression;
+  const { type, kind, sinceMs, caller, endpoint, waiting, cost, unit, isNotice } = regression;
   const everywhere = regression.function === ALL_FUNCTIONS;
   const notes = notesOf(regression).join(' · ');
   const call = regression.call || (caller && regression.function);
@@ -59,7 +60,7 @@ export function RegressionFacts({ regression }: { regression: Regression }) {
           ['Cost of all instances', `+${formatValue(cost, unit)}`],
           [
             'State',
-            <span key="state" class={state === 'open' ? 'grew' : ''}>
+            <span key="state" class={isOpenRegression(regression) ? 'grew' : ''}>
               {describeState(regression)}
             </span>,
           ],

@@ -6,7 +6,7 @@ import { Problem } from '../components/notices';
 import { formatInstant } from '../query/time';
 import { regressions, utc } from '../state/session';
 import { now } from '../state/time';
-import { describeAge, describeConfinement, NOTICE, shortCause, TOPICS } from './words';
+import { describeAge, describeConfinement, NOTICE, shortCause, TOPICS, toneOfFindings } from './words';
 
 /** Accepts an open regression, or opens an accepted one again. */
 export function AcceptButton({ regression: { id, state }, onDone }: { regression: Regression; onDone(): void }) {
@@ -33,11 +33,11 @@ function describeCause(regression: Regression): string {
 
 /** The answer: one sentence with one size, then the line, the parts of the size and the remedy. `children` are its actions. */
 export function FindingHead({ regression, children }: { regression: Regression; children: ComponentChildren }) {
-  const { topic, state, sinceMs, headline, cause, requests, parts, remedy } = regression;
+  const { topic, sinceMs, headline, cause, requests, parts, remedy } = regression;
   return (
     <header class="card finding-head">
       <div>
-        <b class={state === 'open' ? 'grew' : 'quiet'}>{TOPICS[topic]}</b>{' '}
+        <b class={toneOfFindings([regression])}>{TOPICS[topic]}</b>{' '}
         <span class="quiet" title={`Since ${formatInstant(sinceMs, utc.value)}`}>
           {describeAge(regression, now.value)}
         </span>

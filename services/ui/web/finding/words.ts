@@ -1,9 +1,11 @@
 /** The words around a finding. Its sentence and its size come from the server, and are shown as they are. */
 
 import type { Topic } from '../api/answers';
-import type { Regression } from '../api/regressions';
+import { ownLabel } from '../api/place';
+import { ownFunction, type Regression } from '../api/regressions';
 import { shortName } from '../flame/names';
 import { roughly } from '../query/time';
+import { countOf } from '../state/chart';
 
 export const NOTICE = 'A notice: by default it raises no alert.';
 
@@ -18,10 +20,30 @@ export const TOPICS: Record<Topic, string> = {
 /** A longer name loses its package, which would fill the line. */
 const LONGEST_NAME = 50;
 
-/** The server's words for the cause, with long names shortened. */
-export function shortCause({ cause = '', caller = '', call = '', function: name }: Regression): string {
+/** The server's words for the cause, with long names shortened, and with the file of a function that has namesakes. */
+export function shortCause(regression: Regression): string {
+  const { cause = '', caller = '', call = '', function: name } = regression;
+  const own = ownFunction(regression);
+  const labelled = cause.startsWith(`${own} `) ? ownLabel(name, regression) + cause.slice(own.length) : cause;
   const long = [caller, call, name].filter((one) => one.length > LONGEST_NAME);
-  return long.reduce((text, one) => text.replace(one, () => shortName(one)), cause);
+  return long.reduce((text, one) => text.replace(one, () => shortName(one)), labelled);
+}
+
+/** Only these have the colour of a regression. */
+export const isOpenRegression = ({ state, isNotice }: Regression) => state === 'open' && !isNotice;
+
+export const toneOfFindings = (findings: readonly Regression[]) => (findings.some(isOpenRegression) ? 'grew' : 'quiet');
+
+/** `2 regressions`, or the notices if there is no other finding. */
+export function countFindings(open: readonly Regression[]): string {
+  const regressions = open.filter(isOpenRegression).length;
+  return regressions > 0 ? countOf(regressions, 'regression') : countOf(open.length, 'notice');
+}
+
+/** The time from which a chart has the band of a regression. */
+export function startOfRegressions(findings: readonly Regression[]): number | undefined {
+  const starts = findings.filter(isOpenRegression).map(({ sinceMs }) => sinceMs);
+  return starts.length > 0 ? Math.min(...starts) : undefined;
 }
 
 /** The part of the service to which the change is confined, such as `only in GET /cart`. */

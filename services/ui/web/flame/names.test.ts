@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import {
+  distinctName,
   functionEnd,
   functionOf,
   libraryOf,
@@ -197,4 +198,15 @@ test('a module and an anonymous function are called after their file, and a pack
   const labels = ['<module> (shop/app.py)', '<module> (django/db/__init__.py)', '(anonymous) (cart.js:12)'];
   expect(labels.map(shortName)).toEqual(['app.py', 'db/__init__.py', 'cart.js:12']);
   expect(withoutFolders('get (shop/db/views.py)')).toBe('get (views.py)');
+});
+
+test('a sentence keeps as much of a name as tells it from the others', () => {
+  const all = ['get (shop/views.py)', 'get (cache.py)', 'put (cache.py)', 'a.org/x/db.Open', 'b.org/y/db.Open'];
+  expect(all.map((name) => distinctName(name, all))).toEqual([
+    'get (shop/views.py)',
+    'get (cache.py)',
+    'put',
+    'a.org/x/db.Open',
+    'b.org/y/db.Open',
+  ]);
 });

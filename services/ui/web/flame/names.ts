@@ -109,6 +109,19 @@ function shortForms(name: string): string[] {
 /** A function with its type or module, and without path, arguments and generic parameters: `Cart.add`. */
 export const shortName = cached((name): string => shortForms(name)[0] || name);
 
+/** The same with the file that tells a function from its namesakes: `get (views.py)`. */
+export function shortLabel(name: string): string {
+  const file = / \([^()]*\.\w+\)$/.exec(name)?.[0] ?? '';
+  return file ? shortName(name.slice(0, -file.length)) + file : shortName(name);
+}
+
+/** The shortest form of a name that none of the other functions has. */
+export function distinctName(name: string, all: readonly string[]): string {
+  const others = all.filter((other) => other !== name);
+  const form = [shortName, shortLabel].find((short) => others.every((other) => short(other) !== short(name)));
+  return form ? form(name) : name;
+}
+
 function pathOf(name: string): string {
   const { file, directory } = parseName(name);
   return file ? file.slice(0, file.lastIndexOf('/') + 1) : directory;

@@ -1,8 +1,8 @@
 import type { DeployMark } from '../api/answers';
 import type { Point } from '../api/quantities';
 import type { Regression } from '../api/regressions';
+import { countFindings, startOfRegressions, toneOfFindings } from '../finding/words';
 import { DAY, formatMoment, type Period, type Range } from '../query/time';
-import { countOf } from '../state/chart';
 import { utc } from '../state/session';
 import type { Pointer } from './pointer';
 
@@ -64,7 +64,7 @@ export function Tile({ title, link, isBusy, points, step, summary, note, format,
   const { range, deploys, pointer } = axis;
   const { line, area } = pathsOf(points, { ...range, step: step ?? range.step });
   const pointed = points.find(({ time }) => time === pointer.time);
-  const since = Math.min(...findings.map((one) => one.sinceMs));
+  const since = startOfRegressions(findings);
   return (
     <a class="card tile" href={link} data-page={link ? true : undefined} draggable={false} aria-busy={isBusy}>
       <span class="tile-line">
@@ -77,15 +77,15 @@ export function Tile({ title, link, isBusy, points, step, summary, note, format,
       </span>{' '}
       <span class="tile-line tile-note">
         {pointer.time === undefined && findings.length > 0 ? (
-          <span class="grew clip" title={findings.map((one) => one.headline).join('\n')}>
-            {countOf(findings.length, 'regression')}
+          <span class={`${toneOfFindings(findings)} clip`} title={findings.map((one) => one.headline).join('\n')}>
+            {countFindings(findings)}
           </span>
         ) : (
           <span class="quiet clip">{pointer.time === undefined ? note : formatClock(pointer.time, range)}</span>
         )}
       </span>
       <svg viewBox={`0 0 ${SIZE} ${SIZE}`} preserveAspectRatio="none" aria-hidden="true" {...pointer.handlers}>
-        {findings.length > 0 && <Band kind="tile-finding" start={since} end={range.end} range={range} />}
+        {since !== undefined && <Band kind="tile-finding" start={since} end={range.end} range={range} />}
         <path class="tile-area" d={area} />
         <path class="tile-values" d={line} />
         <path class="tile-deploys" d={deploys.map(({ timeMs }) => `M${xOf(timeMs, range)} 0V${SIZE}`).join('')} />

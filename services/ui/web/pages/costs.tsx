@@ -1,6 +1,7 @@
 import { useState } from 'preact/hooks';
 import type { CostReport, CostRow } from '../api/answers';
-import { loadCosts } from '../api/costs';
+import { loadCosts, loadTotalsOfCode, type Totals } from '../api/costs';
+import { withFile } from '../api/place';
 import { readUnit } from '../api/regressions';
 import { CostTable, scaleOf } from '../components/cost-table';
 import { Estimate } from '../components/estimate';
@@ -13,7 +14,9 @@ import { Picker } from '../components/picker';
 import { RangePicker } from '../components/range-picker';
 import { Segments } from '../components/segments';
 import { FunctionChip } from '../components/stack-filters';
-import { formatSelector } from '../query/selector';
+import { shortName } from '../flame/names';
+import { profileType } from '../query/profile-type';
+import { formatSelector, isFullType } from '../query/selector';
 import type { Period } from '../query/time';
 import { formatChange, formatMoney, formatNanos, formatShare, formatValue } from '../query/units';
 import { useLoad } from '../state/load';
@@ -25,6 +28,10 @@ import { resolved } from '../state/time';
 const MOST_ROWS = 300;
 /** A price for a month from less data than this has a note. */
 const LEAST_SECONDS_FOR_PRICE = 1800;
+const TYPES: [string, string][] = [
+  ['cpu', 'CPU time'],
+  ['inuse_space', 'Live heap'],
+];
 const GROUPS = [
   ['function', 'Functions'],
   ['library', 'Libraries'],
@@ -65,8 +72,19 @@ function EstimateNote({ costs: { estimatedShare, earlierEstimatedShare } }: { co
   );
 }
 
-function Summary({ costs, of, range }: { costs: CostReport; of: string; range: Period | undefined }) {
-  const { total, measuredTotal, earlierTotal, seconds, isShortRun, leftOut } = costs;
+interface SummaryProps {
+  costs: CostReport;
+  /** The name of the selection. */
+  of: string;
+  /** The chosen function or library. The figures are then its own. */
+  code: (Totals & { name: string }) | undefined;
+  range: Period | undefined;
+}
+
+function Summary({ costs, of, code, range }: SummaryProps) {
+  const { measuredTotal, seconds, isShortRun, leftOut } = costs;
+  const { total, earlierTotal } = code ?? costs;
+  const withoutEarlier = costs.earlierTotal ? 'No cost a week earlier' : 'No profiles a week earlier';
   const { unit, price } = scaleOf(costs, readUnit(costs.unit), isShortRun);
   const isMean = !isShortRun && seconds > 0;
   const isBrief = isMean && range && seconds * 1000 < (range.end - range.start) / 2;
@@ -74,14 +92,17 @@ function Summary({ costs, of, range }: { costs: CostReport; of: string; range: P
   return (
     <header class="card-head">
       <h2 class="totals">
-        {formatValue(total, unit)} in {of}
+        {formatValue(total, unit)} in {code?.name ?? of}
         {isShortRun && ', in one short run'}
         {price && ` · ${formatMoney(total, price)}`}
       </h2>
-      {measuredTotal !== undefined && <Estimate measured={formatValue(measuredTotal, unit)} />}
-      <span class="mean">
-        {earlierTotal ? `${formatChange(earlierTotal, total)} since last week` : 'No profiles a week earlier'}
-      </span>
+      {code && (
+        <span class="mean">
+          {formatShare(total, costs.total)} of {formatValue(costs.total, unit)} in {of}
+        </span>
+      )}
+      {measuredTotal !== undefined && <Estimate measured={code ? undefined : formatValue(measuredTotal, unit)} />}
+      <span class="mean">{earlierTotal ? `${formatChange(earlierTotal, total)} since last week` : withoutEarlier}</span>
       <Marks of={[costs]} />
       <EstimateNote costs={costs} />
       {(isBrief || isGuess) && (
@@ -96,6 +117,9 @@ function Summary({ costs, of, range }: { costs: CostReport; of: string; range: P
   );
 }
 
+/** The search box leads here with the type of a service that has no CPU time. */
+const titleOf = (type: string) => (isFullType(type) ? profileType(type).title : type);
+
 /** The page Costs: the most expensive code of all services together. */
 export function CostsPage() {
   const { params } = location.value;
@@ -103,7 +127,7 @@ export function CostsPage() {
   const by = params.get('costs') || 'function';
   const choice = {
     ...readQuery(params.get('filter')),
-    type: params.get('show') === 'inuse_space' ? 'inuse_space' : 'cpu',
+    type: params.get('show') || 'cpu',
   };
   const byLabel = GROUPS.some(([id]) => id === by) ? 'none' : by;
   const frames = { function: params.get('function'), library: params.get('library'), file: params.get('file') };
@@ -121,7 +145,11 @@ export function CostsPage() {
   });
   const answer = useLoad(
     range ? String(question) : undefined,
-    (signal) => loadCosts(client, question, signal),
+    async (signal) => {
+      const costs = await loadCosts(client, question, signal);
+      const name = frames.function ? withFile(shortName(frames.function), frames.file ?? undefined) : frames.library;
+      return { costs, code: name ? { name, ...(await loadTotalsOfCode(client, question, costs, signal)) } : undefined };
+    },
     `${tenant.value} ${subject}`,
   );
   const ofFrames = ofCode || Boolean(frames.function ?? frames.library);
@@ -137,10 +165,7 @@ export function CostsPage() {
         <Segments
           label="Profile type"
           value={choice.type}
-          options={[
-            ['cpu', 'CPU time'],
-            ['inuse_space', 'Live heap'],
-          ]}
+          options={TYPES.some(([id]) => id === choice.type) ? TYPES : [...TYPES, [choice.type, titleOf(choice.type)]]}
           onPick={(show) => set({ show: show === 'cpu' ? null : show })}
         />
         <Segments<string> label="Rows" value={by} options={GROUPS} onPick={group} />
@@ -178,7 +203,7 @@ export function CostsPage() {
       {problem && <Problem error={new Error(problem)} />}
       <section class="card fleet" aria-label="Costs">
         <Answer of={answer}>
-          {(costs) =>
+          {({ costs, code }) =>
             costs.rows.length + costs.leftOut.length === 0 ? (
               <div class="empty">
                 <h2>No profiles here</h2>
@@ -189,6 +214,7 @@ export function CostsPage() {
               <>
                 <Summary
                   costs={costs}
+                  code={code}
                   range={range}
                   of={choice.service || (choice.matchers.length > 0 ? 'the selection' : 'all services')}
                 />

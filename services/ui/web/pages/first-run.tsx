@@ -11,7 +11,7 @@ import { grid, HOUR, MINUTE } from '../query/time';
 import { useLoad } from '../state/load';
 import { go, href } from '../state/location';
 import { carriedParams, writeQuery } from '../state/selection';
-import { identity, may, querier, tenant } from '../state/session';
+import { identity, may, querier, severalTenants, tenant } from '../state/session';
 
 const WAIT_MS = 2000;
 
@@ -67,6 +67,7 @@ function RecordProgram() {
 export function FirstRun() {
   const stored = useLoad(`stored ${tenant.value}`, (signal) => querier.stored(signal));
   const [demo, setDemo] = useState(false);
+  const offersDemo = may('writer') && severalTenants.value.length === 0;
   useFirstProfile(stored.data?.any === false && !demo);
   if (stored.error) return <Problem error={stored.error} retry={stored.retry} />;
   if (!stored.data) return <div class="placeholder" />;
@@ -90,7 +91,7 @@ export function FirstRun() {
       <h2>No profiles yet</h2>
       <p>
         Record a program, or point an SDK, Grafana Alloy or an OpenTelemetry collector to this server
-        {may('writer') && '. You can also look around with demo data first'}.
+        {offersDemo && '. You can also look around with demo data first'}.
       </p>
       {!demo && (
         <p class="notice" role="status">
@@ -98,7 +99,7 @@ export function FirstRun() {
         </p>
       )}
       {!demo && <RefusedPushes />}
-      {may('writer') && <LoadDemo key={tenant.value} onStart={() => setDemo(true)} />}
+      {offersDemo && <LoadDemo key={tenant.value} onStart={() => setDemo(true)} />}
       <RecordProgram />
       <SendProfiles />
     </div>

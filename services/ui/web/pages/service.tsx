@@ -22,7 +22,6 @@ import { Tabs } from '../service/tabs';
 import { TimelineCard } from '../service/timeline-card';
 import { analysisOf } from '../state/analysis';
 import { useDefaultSides } from '../state/default-sides';
-import { useDemoFindings } from '../state/demo';
 import { useLoad } from '../state/load';
 import { location } from '../state/location';
 import { isNamedRun, valuesOf } from '../state/look';
@@ -37,28 +36,17 @@ import { readSides, selectionOfSide } from '../state/sides';
 import { enlargedFunction, type Tab, tabsOfRun } from '../state/tabs';
 import { kiosk, resolved } from '../state/time';
 import { useTimeline } from '../state/timeline';
+import { namesOfFiles } from '../state/two-files';
 import { useType } from '../state/type';
 import { useWholeProfiles } from '../state/whole-profiles';
 
 /** One service, or any other selection: its measures over time, and a tab for each way to look into the chosen one. */
-/** `flamectl open` names its two files. The names hold as long as the sides are those that it has chosen. */
-function namesOfFiles(params: URLSearchParams): string | undefined {
-  const versionOf = (side: string) =>
-    readQuery(params.get(side))
-      .matchers.map(({ value }) => value)
-      .join();
-  const isUnchanged = versionOf('leftQuery') === 'before' && versionOf('rightQuery') === 'after';
-  const [before, after] = [params.get('leftFile'), params.get('rightFile')];
-  return isUnchanged && before && after ? `${before} → ${after}` : undefined;
-}
-
 export function ServicePage({ tab }: { tab: Tab }) {
   const { page, params } = location.value;
   const sides = tab === 'compare' ? readSides() : undefined;
   const { range, problem } = sides?.right.resolved ?? resolved.value;
   const choice = sides?.right.choice ?? readQuery(params.get('query'));
   const services = useServices(range);
-  useDemoFindings([choice.service], range);
   const meant = useType(choice, services.data, range, sides?.left);
   const { type } = meant;
   const names = useLabelNames({ selector: formatSelector(allMatchers(choice)), range });
@@ -87,7 +75,7 @@ export function ServicePage({ tab }: { tab: Tab }) {
   // A nightly job has one profile too, but also earlier ones to compare with.
   const { data: stored } = useLoad(isFile ? 'stored' : undefined, (signal) => querier.stored(signal), tenant.value);
   const hasEarlier = stored !== undefined && range !== undefined && stored.oldest < range.start;
-  const files = sides && namesOfFiles(params);
+  const files = namesOfFiles(params);
   const isRun = isFile || Boolean(files) || Boolean(summary?.isShortRun) || isNamedRun();
   // The server gives only a short run as sums by itself.
   const isLongFile = isFile && !summary.isShortRun;
@@ -112,7 +100,7 @@ export function ServicePage({ tab }: { tab: Tab }) {
       <TypeNotes of={meant} />
       {widening && <WidenedNote {...widening} />}
       <div class="measures">
-        {files && <h2 class="files">{files}</h2>}
+        {files && <h2 class="files">{sides ? `${files.before} → ${files.after}` : files.after}</h2>}
         {sides && !files && <ComparisonTimeline sides={sides} selections={{ left, right }} type={type} />}
         {charted && hasTimeline && (
           <TimelineCard
@@ -141,7 +129,7 @@ export function ServicePage({ tab }: { tab: Tab }) {
         )}
       </div>
       {selection && isSingle && <Origin selection={selection} origin={origin} />}
-      <Tabs current={tab} tabs={isRun ? tabsOfRun(tab, isFile && !hasEarlier, labels) : undefined}>
+      <Tabs current={tab} tabs={isRun ? tabsOfRun(tab, isFile && !hasEarlier && !files, labels) : undefined}>
         <OwnStacksOnly of={ownStacks} />
         {services.data && meant.isNone && !services.loading && <NoProfiles choice={choice} services={services.data} />}
         {sides && <CompareTab sides={sides} type={type} selections={{ left, right }} labels={names.data ?? []} />}

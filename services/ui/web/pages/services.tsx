@@ -3,6 +3,7 @@ import { Attention } from '../attention/attention';
 import { LabelFilter } from '../components/filters';
 import { FoundFunctions } from '../components/found-functions';
 import { LeftOutNotes } from '../components/left-out';
+import { IncompleteDemo } from '../components/load-demo';
 import { Answer, Problem } from '../components/notices';
 import { Picker } from '../components/picker';
 import { isQuery, openQuery } from '../components/query-text';
@@ -10,12 +11,13 @@ import { RangePicker } from '../components/range-picker';
 import { RemoveDemo } from '../components/remove-demo';
 import { ServiceTable, serviceAddress, Totals } from '../components/service-table';
 import { SimilarServices } from '../components/similar-services';
+import { includesDemo } from '../demo/fleet';
 import { compareTypes, typesWithSums } from '../query/profile-type';
 import { formatSelector } from '../query/selector';
 import type { Trend } from '../query/trend';
 import { useFleetAdvice } from '../state/advice';
 import { countOf } from '../state/chart';
-import { useDemoFindings } from '../state/demo';
+import { useDemo } from '../state/demo';
 import { useVersions } from '../state/glance';
 import { useLoad } from '../state/load';
 import { go, href, location, set } from '../state/location';
@@ -32,8 +34,6 @@ import { FirstRun } from './first-run';
 const MOST_SILENT_NAMES = 8;
 /** A shorter text is in most names of functions. */
 const SHORTEST_FUNCTION = 3;
-/** The functions of more services are searched only for a text that matches none of their names. */
-const SMALL_FLEET = 10;
 
 const RANKS: Record<Trend, number> = { grew: 0, shrank: 1, usual: 2, unknown: 2, silent: 3 };
 
@@ -73,8 +73,8 @@ function List({ overview, find }: { overview: Overview; find: string }) {
   const text = find.trim().toLowerCase();
   const rows = overview.rows.filter(({ service }) => service.toLowerCase().includes(text)).sort(byChange);
   const selector = formatSelector(overview.matchers);
-  const mayReadStacks = rows.length === 0 || overview.rows.length <= SMALL_FLEET;
-  const findsFunctions = mayReadStacks && text.length >= SHORTEST_FUNCTION && !isQuery(find) && !isId(find);
+  // The name of a function can look like a query, as `Iterator<Item=T>` does.
+  const findsFunctions = text.length >= SHORTEST_FUNCTION && !isId(find);
   const listsServices = rows.length > 0 || !findsFunctions;
   const versions = useVersions(
     overview.types.map((type) => ({ ...typeFields(type), selector, range: overview.range })),
@@ -90,7 +90,9 @@ function List({ overview, find }: { overview: Overview; find: string }) {
         {(isQuery(find) || isId(find)) && <p>Press Enter to open this {isId(find) ? 'request' : 'query'}.</p>}
       </header>
       {listsServices && <ServiceTable overview={overview} rows={rows} versions={versions.data} />}
-      {findsFunctions && <FoundFunctions text={find.trim()} selector={selector} range={overview.range} />}
+      {findsFunctions && (
+        <FoundFunctions text={find.trim()} types={overview.types} selector={selector} range={overview.range} />
+      )}
     </section>
   );
 }
@@ -118,11 +120,15 @@ export function Services() {
   const types = typesWithSums(typesOf(services.data, ''));
   const names = [...(services.data?.keys() ?? [])];
   const current = useCurrent();
-  useDemoFindings(names, range);
+  const hasDemo = includesDemo([...names, ...(current.data?.regressions.map(({ service }) => service) ?? [])]);
+  const demo = useDemo(hasDemo);
   // The list comes first: advice reads the stacks of many services.
   const adviceRange = overview.data && !overview.stale ? range : undefined;
   const advice = useFleetAdvice(formatSelector(matchers), adviceRange, names.length, current.data?.advice);
-  const attention = <Attention current={current} advice={advice} services={names} range={range} find={find} />;
+  const selected = matchers.length > 0 ? (overview.data?.rows.map(({ service }) => service) ?? []) : names;
+  const attention = (
+    <Attention current={current} advice={advice} services={selected} matchers={matchers} range={range} find={find} />
+  );
 
   if (services.data?.size === 0 && !services.loading) {
     return (
@@ -164,11 +170,12 @@ export function Services() {
         <a href={href('explore', { ...carriedParams(), query: formatSelector(matchers) })} data-page>
           Open all together
         </a>
-        <RemoveDemo services={names} />
+        {hasDemo && <RemoveDemo />}
         <RangePicker />
       </div>
       {problem && <Problem error={new Error(problem)} />}
       {services.error && <Problem error={services.error} retry={services.retry} />}
+      {demo.data?.isLoaded === false && <IncompleteDemo />}
       {attention}
       <Answer of={overview}>{(data) => <List key={data.question} overview={data} find={find} />}</Answer>
       {overview.data && <LeftOutNotes leftOut={overview.data.leftOut} />}

@@ -5,6 +5,7 @@ import { Card, Facts, Table } from '../components/facts';
 import { Losses } from '../components/losses';
 import { Members } from '../components/members';
 import { Answer } from '../components/notices';
+import { ChooseOneTenant } from '../components/one-tenant';
 import { Refusals } from '../components/refusals';
 import { RefusedPeers } from '../components/refused-peers';
 import { buildFacts, Compaction, Queries, RefusedCredentials, ServerFacts } from '../components/server-facts';
@@ -14,7 +15,7 @@ import { formatDuration, formatMoment, zoneName } from '../query/time';
 import { formatBytes, formatCount } from '../query/units';
 import { type Loaded, useLoad } from '../state/load';
 import { isPrivateServer } from '../state/private-token';
-import { client, may, tenant, tenantAllowed, utc } from '../state/session';
+import { client, may, severalTenants, tenant, tenantAllowed, utc } from '../state/session';
 import { refresh } from '../state/time';
 
 const LOOK_AGAIN_MS = 10_000;
@@ -131,7 +132,7 @@ export function StatusPage() {
     return () => clearInterval(timer);
   }, []);
   const who = tenant.value;
-  const reader = may('reader') && tenantAllowed.value;
+  const reader = may('reader') && tenantAllowed.value && severalTenants.value.length === 0;
   const build = useLoad('build', (signal) => status.build(signal));
   const reading = useLoad(may('monitor') ? 'metrics' : undefined, (signal) => status.metrics(signal));
   const settings = useLoad(may('admin') ? 'settings' : undefined, (signal) => status.changedSettings(signal));
@@ -166,6 +167,11 @@ export function StatusPage() {
           <p class="quiet">
             {may('monitor') ? '' : 'Traffic and queries need the role monitor. '}Members and settings need the role
             admin.
+          </p>
+        )}
+        {severalTenants.value.length > 0 && (
+          <p class="quiet">
+            <ChooseOneTenant what="Blocks, losses and limits" />
           </p>
         )}
         <p class="links">

@@ -22,3 +22,14 @@ export function excerpt(lines: readonly number[], opened: readonly LineRange[], 
   }
   return ranges;
 }
+
+/**
+ * The lines with `defer` whose calls run at `line`, if that ends a function of Go. A profile has the end as their caller,
+ * so the time of a lock lies at a closing brace.
+ */
+export function deferredAt(text: readonly string[], line: number): number[] {
+  if (!/^(\}|\s*return\b[^(]*)$/.test(text[line - 1] ?? '')) return [];
+  const start = text.slice(0, line).findLastIndex((one) => one.startsWith('func '));
+  if (start < 0) return [];
+  return text.slice(start, line).flatMap((one, i) => (/^\s*defer\s/.test(one) ? [start + i + 1] : []));
+}

@@ -119,3 +119,9 @@ test('only dates without a zone get one', () => {
   expect(withZone('2026-01-31 14:00', true)).toBe('2026-01-31T14:00Z');
   for (const text of ['now-1h', '1763697600', '2026-13-01', '']) expect(withZone(text, false)).toBe(text);
 });
+
+test('a date needs no leading zeros, and must exist', () => {
+  const nine = Date.parse('2027-01-08T09:05:07.5Z');
+  for (const text of ['2027-01-08 9:05:07.5', '2027-1-8 09:05:07.5']) expect(parseTime(text, NOW, true)).toBe(nine);
+  for (const text of ['2026-2-31', '2027-01-08 9:5']) expect(parseTime(text, NOW, true)).toBeUndefined();
+});

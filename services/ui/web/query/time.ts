@@ -67,7 +67,7 @@ export function roughly(ms: number): string {
 }
 
 /** A date, its time and its zone. A plus that was not encoded in an address arrives as a space. */
-const DATE = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?))?(Z|[-+ ]\d\d:?\d\d)?$/;
+const DATE = /^(\d{4}-\d\d?-\d\d?)(?:[T ](\d\d?:\d\d(?::\d\d(?:\.\d+)?)?))?(Z|[-+ ]\d\d:?\d\d)?$/;
 
 /**
  * A moment in Unix milliseconds; `undefined` if the text names none. Dates without a zone are local, or UTC if asked. `today` is
@@ -85,8 +85,9 @@ export function parseTime(text: string, now: number, utc = false): number | unde
   }
   if (/^\d+$/.test(trimmed)) return sinceEpoch(trimmed, now);
   const date = DATE.exec(trimmed);
-  if (!date || !isDay(date[1] ?? '')) return undefined;
-  const ms = Date.parse(`${date[1]}T${date[2] ?? '00:00'}${date[3]?.replace(' ', '+') ?? (utc ? 'Z' : '')}`);
+  const day = withTwoDigits(date?.[1] ?? '');
+  if (!date || !isDay(day)) return undefined;
+  const ms = Date.parse(`${day}T${withTwoDigits(date[2] ?? '00:00')}${date[3]?.replace(' ', '+') ?? (utc ? 'Z' : '')}`);
   return Number.isNaN(ms) ? undefined : ms;
 }
 
@@ -99,6 +100,9 @@ function sinceEpoch(digits: string, now: number): number | undefined {
   const ms = Number(digits.slice(0, 13).padEnd(13, '0'));
   return digits.length === 13 || ms < now + 365 * DAY ? ms : undefined;
 }
+
+/** `9:00` as `09:00`, and `2027-1-8` as `2027-01-08`. */
+const withTwoDigits = (text: string) => text.replace(/(?<=^|-)\d(?=[-:]|$)/g, '0$&');
 
 /** Browsers read 30 February as a day in March. */
 function isDay(text: string): boolean {

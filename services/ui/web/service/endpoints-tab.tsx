@@ -1,6 +1,6 @@
 import { loadEndpoints } from '../api/endpoints';
 import { loadSpans } from '../api/spans';
-import { EndpointTable } from '../components/endpoint-table';
+import { EndpointTable, showsUsual } from '../components/endpoint-table';
 import { Marks } from '../components/marks';
 import { Answer } from '../components/notices';
 import { RequestField } from '../components/request-field';
@@ -82,8 +82,8 @@ function EndpointList({ query, range, choice }: Question & { choice: Choice }) {
               <header class="card-head">
                 <h2 class="totals">{countOf(endpoints.matched, 'endpoint')}</h2>
                 <span class="mean">
-                  {describeValues(profileType(endpoints.profileType))} Usual is the mean of the requests that have
-                  samples.
+                  {describeValues(profileType(endpoints.profileType))}
+                  {showsUsual(endpoints) && ' Usual is the mean of the requests that have samples.'}
                 </span>
                 <Marks of={[endpoints]} />
                 {endpoints.omittedServices > 0 && (

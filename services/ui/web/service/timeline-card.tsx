@@ -9,12 +9,13 @@ import { Legend } from '../components/legend';
 import { Answer, Problem, Progress } from '../components/notices';
 import { Segments } from '../components/segments';
 import { Timeline } from '../components/timeline';
-import { shortName } from '../flame/names';
+import { countFindings, startOfRegressions, toneOfFindings } from '../finding/words';
+import { shortLabel } from '../flame/names';
 import { latestOf, latestWords } from '../query/lead';
 import { haveOneMeasure, type ProfileType } from '../query/profile-type';
 import type { Period } from '../query/time';
 import { formatRate } from '../query/units';
-import { countOf, type SelectionChart } from '../state/chart';
+import type { SelectionChart } from '../state/chart';
 import { useExemplarsAround, useOpenProfile } from '../state/exemplars';
 import { type Loaded, useLoad } from '../state/load';
 import { go, location, set } from '../state/location';
@@ -109,7 +110,7 @@ function Rates({ selection, chart, labels, chosenTime, deploys, open: findings }
             chart={data}
             deploysOf={selection}
             deploys={deploys}
-            since={findings.length > 0 ? Math.min(...findings.map(({ sinceMs }) => sinceMs)) : undefined}
+            since={startOfRegressions(findings)}
             height={data.group ? 130 : 80}
             onBrush={(from, to) => setSpan({ from: String(from), until: String(to) })}
             onStep={(start) =>
@@ -142,7 +143,7 @@ export function TimelineCard(props: Props) {
         <header>
           <span class="timeline-title clip">
             {type.title}
-            {of !== null && ` of ${shortName(of)}`}
+            {of !== null && ` of ${shortLabel(of)}`}
           </span>
           {latest !== undefined && (
             <span class="latest">
@@ -150,8 +151,8 @@ export function TimelineCard(props: Props) {
             </span>
           )}
           {open.length > 0 && (
-            <span class="grew" title={open.map((one) => one.headline).join('\n')}>
-              {countOf(open.length, 'regression')}
+            <span class={toneOfFindings(open)} title={open.map((one) => one.headline).join('\n')}>
+              {countFindings(open)}
             </span>
           )}
           {labels && (

@@ -1,5 +1,6 @@
 /** Picks the sides with which Compare opens: the last deploy, else the last two runs, else the two halves of the data. */
 
+import { fallBackTo } from '../api/client';
 import type { Selection } from '../api/querier';
 import { lastDeploy } from '../query/glance';
 import { lastTwoRuns, runsOf } from '../query/runs';
@@ -35,7 +36,7 @@ async function ofDeploy({ type, selector, range }: Selection, signal: AbortSigna
   const choice = readQuery(type + selector);
   if (!choice.service) return undefined;
   // Without the deploys, the runs or the halves can still be compared.
-  const deploy = lastDeploy(await regressions.deploys(type + selector, range, signal).catch(() => []));
+  const deploy = lastDeploy(await regressions.deploys(type + selector, range, signal).catch(fallBackTo([])));
   if (!deploy?.previousVersion || deploy.timeMs <= range.start) return undefined;
   // The sides of a deploy would replace the user's filter on the version.
   if (choice.matchers.some(({ name }) => name === deploy.versionLabel)) return undefined;

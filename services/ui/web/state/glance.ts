@@ -1,6 +1,7 @@
 /** Loads what stands beside the cost of a service. A page does not wait for it, and leaves it out if it fails. */
 
 import type { DeployMark } from '../api/answers';
+import { fallBackTo } from '../api/client';
 import { fields, string } from '../api/decode';
 import type { Series } from '../api/quantities';
 import { narrowsStacks, type Selection } from '../api/querier';
@@ -17,7 +18,7 @@ import {
 import { HOUR, MINUTE } from '../query/time';
 import { type Loaded, useLoad } from './load';
 import { readQuery, withLabel, writeQuery } from './selection';
-import { client, querier, regressions, tenant } from './session';
+import { client, querier, regressions, severalTenants, tenant } from './session';
 import { now } from './time';
 
 /** The names that agents give to the label of an instance, the most exact one first. */
@@ -45,7 +46,7 @@ export const instanceLabel = (labels: readonly string[]) => INSTANCE_LABELS.find
 
 async function versionLabels(signal: AbortSignal): Promise<string[]> {
   // A query over several tenants has no limits of its own.
-  if (tenant.value.includes('|')) return ['version'];
+  if (severalTenants.value.length > 0) return ['version'];
   return string(fields(await client.json('api/v1/tenant_limits', signal)).version_labels)
     .split(',')
     .map((one) => one.trim())
@@ -61,7 +62,7 @@ async function deploysOf(
   if (!selection || services.length === 0) return [];
   const names = services.slice(0, MOST_DEPLOYED).map(escaped).join('|');
   const query = writeQuery(withLabel(readQuery(selection.selector), 'service_name', '=~', names));
-  return regressions.deploys(query, selection.range, signal).catch(() => []);
+  return regressions.deploys(query, selection.range, signal).catch(fallBackTo([]));
 }
 
 /** The versions of the services of some selections, which differ only in their types. */

@@ -4,6 +4,7 @@ import { signal } from '@preact/signals';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { missing, priorities } from '../api/client';
 import type { Priority } from '../api/queue';
+import { useOutage } from './outage';
 import { now } from './time';
 
 export interface Loaded<T> {
@@ -74,6 +75,9 @@ export function useLoad<T>(
     return () => controller.abort();
   }, [key, subject, attempt, timeless ? 0 : now.value]);
 
+  const retry = () => setAttempt((n) => n + 1);
+  useOutage(key === undefined ? undefined : state.error, retry);
+
   const outdated = state.key !== key;
   const data = state.subject !== subject || (outdated && state.error) ? undefined : state.data;
   const lacks = data === undefined || key === undefined ? undefined : state.lacks;
@@ -96,7 +100,7 @@ export function useLoad<T>(
       running.current?.abort();
       setState((s) => ({ ...s, loading: false, error: new Error('The query was cancelled.') }));
     },
-    retry: () => setAttempt((n) => n + 1),
+    retry,
   };
 }
 

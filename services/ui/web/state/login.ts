@@ -3,7 +3,7 @@
 import { effect } from '@preact/signals';
 import { ApiError, Client } from '../api/client';
 import { fields } from '../api/decode';
-import { Sessions, UNRESTRICTED } from '../api/session';
+import { Sessions, UNKNOWN } from '../api/session';
 import { dropAnalysis } from './analysis';
 import { base, location, set } from './location';
 import { isPrivateServer, keepPrivateToken } from './private-token';
@@ -18,7 +18,7 @@ const tabs = new BroadcastChannel('flamestore-session');
 export const sessionEnded = fields(history.state).sessionEnded === true;
 
 export async function loadIdentity() {
-  identity.value = (await sessions.identity()) ?? UNRESTRICTED;
+  identity.value = (await sessions.identity()) ?? UNKNOWN;
   const { name } = identity.value;
   const { user } = preferences.value;
   if (!name || name === user) return;
@@ -58,11 +58,11 @@ function logInByLink() {
 /** Asks the server for the identity, and follows its changes. */
 export async function startSession() {
   logInByLink();
+  await loadIdentity();
   // Pasting the link into the tab changes only the fragment.
   window.addEventListener('hashchange', () => {
     if (isPrivateServer && window.location.hash.startsWith('#token=')) window.location.reload();
   });
-  await loadIdentity();
   if (sessionEnded) history.replaceState(null, '');
   askLogin.value = (sessionEnded || loginProblem !== '') && identity.value.authEnabled && !identity.value.method;
   if (returnedFromProvider) tabs.postMessage('login');

@@ -1,20 +1,22 @@
 /** The findings that a page knows without reading profiles, and the one that an address names. */
 
+import { fallBackTo } from '../api/client';
 import { type Current, type Regression, readReport } from '../api/regressions';
 import { HOUR, MINUTE, type Period, parseTime } from '../query/time';
 import { type Analysis, analysisOf } from './analysis';
 import { type Loaded, useLoad } from './load';
 import { href, location } from './location';
 import { readQuery, writeQuery } from './selection';
-import { regressions, tenant, utc } from './session';
+import { regressions, severalTenants, tenant, utc } from './session';
 import { now } from './time';
 
 /** The estimated start of a regression moves between analyses. A larger distance means another occurrence. */
 const SAME_START = HOUR;
 
-/** The stored regressions. */
+/** The stored regressions. Several tenants together have none. */
 export function useCurrent(isWanted = true): Loaded<Current> {
-  return useLoad(isWanted ? 'current' : undefined, (signal) => regressions.current(signal), tenant.value);
+  const asks = isWanted && severalTenants.value.length === 0;
+  return useLoad(asks ? 'current' : undefined, (signal) => regressions.current(signal), tenant.value);
 }
 
 export interface Finding extends Regression {
@@ -114,8 +116,9 @@ export interface Found {
 
 /** Takes the regression from the stored ones or from the last analysis. Otherwise it analyses the service. */
 export async function findRegression(wanted: Wanted, signal: AbortSignal): Promise<Found> {
-  // A query over several tenants has no stored regressions, and the analysis reports any other failure.
-  const current = await regressions.current(signal).catch(() => undefined);
+  // The analysis reports a failure.
+  const current =
+    severalTenants.value.length > 0 ? undefined : await regressions.current(signal).catch(fallBackTo(undefined));
   const stored = pick(current?.regressions ?? [], wanted);
   if (stored) return { regression: stored, stored: true };
   const last = analysisOf(wanted.period);

@@ -4,7 +4,7 @@ import { computed, signal } from '@preact/signals';
 import { Client } from '../api/client';
 import { Querier } from '../api/querier';
 import { Regressions } from '../api/regressions';
-import { chooseTenant, hasTenant, type Role, UNRESTRICTED } from '../api/session';
+import { chooseTenant, hasTenant, type Role, UNKNOWN } from '../api/session';
 import type { Scheme } from '../flame/colors';
 import { base, location, type Page, set } from './location';
 import { privateAuthorization } from './private-token';
@@ -73,7 +73,7 @@ export function forgetUser() {
 }
 
 /** Is set before the first page is shown. */
-export const identity = signal(UNRESTRICTED);
+export const identity = signal(UNKNOWN);
 
 /** Decides whether the UI offers an action. The server checks it again. */
 export const may = (role: Role) => identity.value.roles.includes(role);
@@ -86,6 +86,12 @@ export const utc = computed(() =>
 export const tenant = computed(() =>
   chooseTenant(identity.value, location.value.params.get('tenant'), preferences.value.tenant),
 );
+
+/** The tenants of `a|b`. It is empty unless there are several. */
+export const severalTenants = computed(() => {
+  const names = [...new Set(tenant.value.split('|').filter(Boolean))];
+  return names.length > 1 ? names : [];
+});
 
 /** Whether the credential has the chosen tenant, if the server needs one. */
 export const tenantAllowed = computed(() => {

@@ -10,7 +10,7 @@ import { type ProfileType, profileType } from '../query/profile-type';
 import { formatMatcher, isFullType, type Matcher } from '../query/selector';
 import { parseDuration, type Range, type Span, shift } from '../query/time';
 import { href, location, set } from './location';
-import { AUTO, PICK_AGAIN, withoutPicked } from './picked-sides';
+import { AUTO, PICK_AGAIN, pickedSides, withoutPicked } from './picked-sides';
 import { allMatchers, type Choice, carriedParams, readQuery, selectionOf, writeQuery } from './selection';
 import { utc } from './session';
 import { now, type Resolved, span, tryResolve } from './time';
@@ -114,10 +114,21 @@ export function halvesOf({ firstTime, lastTime }: { firstTime: number; lastTime:
   return { leftFrom: String(firstTime), leftUntil: middle, from: middle, until: String(lastTime) };
 }
 
-/** Makes the baseline the same selection at another time, or lets the page pick it. */
+/** The selection without the conditions that only tell its two sides apart, such as their versions. */
+function sharedChoice({ left, right }: Sides): Choice {
+  const ofLeft = left.choice.matchers;
+  const differs = (one: Matcher) =>
+    ofLeft.some(({ name }) => name === one.name) && !ofLeft.map(formatMatcher).includes(formatMatcher(one));
+  return { ...right.choice, matchers: right.choice.matchers.filter((one) => !differs(one)) };
+}
+
+/** Makes the baseline the same selection at another time, or lets the page pick it. That ends a comparison of two values. */
 export function compareWith(against: string) {
+  const sides = readSides();
+  const endsLabels = sides.separate && !pickedSides() && (sides.against === SAME || against === AUTO);
   set({
     ...(against === AUTO ? PICK_AGAIN : withoutPicked()),
+    ...(endsLabels && { query: writeQuery(sharedChoice(sides)), leftQuery: null, rightQuery: null }),
     against: against === PREVIOUS ? null : against,
     leftFrom: null,
     leftUntil: null,

@@ -4,6 +4,7 @@ import type { SourceFile } from '../api/answers';
 import type { BuildCost } from '../api/lines';
 import { type FoundSource, loadSource, sourceAddress } from '../api/source';
 import { sourceOfDemo } from '../demo/source';
+import { loadCode } from './code';
 import { type Loaded, useLoad } from './load';
 import { client, tenant } from './session';
 
@@ -16,7 +17,8 @@ export function useSource(name: string, build: BuildCost, file: SourceFile): Loa
     isWanted ? address : undefined,
     async (signal) => {
       const answer = await loadSource(client, address, signal);
-      const source = answer.source ?? (await sourceOfDemo(build.service ?? '', file.file ?? ''));
+      const source =
+        answer.source ?? (await loadCode('demo source', () => sourceOfDemo(build.service ?? '', file.file ?? '')));
       return source ? { source } : answer;
     },
     subject,

@@ -3,6 +3,7 @@
 import { changed, go, href, location, type Page, set } from './location';
 import { hasSidePanel, look } from './look';
 import { AUTO } from './picked-sides';
+import { namesOfFiles, OF_TWO_FILES } from './two-files';
 
 export const TABS = {
   graph: 'Flame graph',
@@ -80,11 +81,12 @@ export function tabAddress(tab: Tab): string {
   if (hasSidePanel() && PAGES[tab] === 'explore')
     return href(page, changed(params, { view, sort: null, ...(enlargedFunction() !== null && { fn: null }) }));
   if (tab === currentTab() && tab === 'compare') return href(page, changed(params, { fn: null }));
+  const kept = namesOfFiles(params) ? [...KEPT, ...OF_TWO_FILES] : KEPT;
   return href(PAGES[tab], {
     query: params.get('query') || params.get('rightQuery'),
-    ...Object.fromEntries(KEPT.map((name) => [name, params.getAll(name)])),
-    view,
     against: tab === 'compare' ? AUTO : null,
+    ...Object.fromEntries(kept.map((name) => [name, params.getAll(name)])),
+    view,
   });
 }
 
