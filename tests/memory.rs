@@ -5,4 +5,6 @@ mod containers;
 mod ingester;
 mod limits;
 mod profiles;
+mod senders;
+mod uploads;
 mod watch;

@@ -9,6 +9,7 @@ use flamestore_proto::codec::Codec;
 use flamestore_proto::opentelemetry::proto::collector::profiles::v1development as collector;
 use flamestore_proto::push::v1::{PushRequest, PushResponse};
 use flamestore_tests::client::Client;
+use flamestore_tests::gzip::gzip;
 use flamestore_tests::{Server, until};
 use http::uri::PathAndQuery;
 use prost::Message;
@@ -201,57 +202,46 @@ fn stalled_upload(server: &Server) -> TcpStream {
 }
 
 /// Whether the server still waits for the rest of the upload.
-fn is_unanswered(mut upload: &TcpStream) -> bool {
-    matches!(upload.read(&mut [0]), Err(e) if e.kind() == ErrorKind::WouldBlock)
+fn is_unanswered(upload: &TcpStream) -> bool {
+    matches!(upload.peek(&mut [0]), Err(e) if e.kind() == ErrorKind::WouldBlock)
 }
 
 #[test]
-fn the_total_size_of_request_bodies_is_limited() {
-    let server = Server::start(&[
-        "-distributor.max-inflight-bytes=100000",
-        "-distributor.push.timeout=200ms",
-        // The stalled upload must not time out during the test.
-        "-server.http-read-timeout=1h",
-    ]);
+fn a_stalled_upload_is_ended_when_another_needs_its_memory() {
+    let server = Server::start(&["-distributor.max-inflight-bytes=100000"]);
     let client = server.client();
-    let push = push_of(&json!({"padding": 300_000}));
-    let request = PushRequest::decode(&push[..]).expect("a push");
     let folded = "main;work 3\n".repeat(30_000);
-    let everywhere = || {
-        [
-            over_http(&client, "connect-proto", PUSH, "application/proto", &push),
-            over_http(&client, "connect-json", PUSH, "application/json", &[b' '; 300_000]),
-            over_http(&client, "ingest", "/ingest?name=x", "text/plain", folded.as_bytes()),
-            over_http(&client, "otlp-http", otlp::HTTP_PATH, "application/x-protobuf", &push),
-        ]
-    };
     let mut stalled = stalled_upload(&server);
-    let refused = until("rejected uploads", || {
-        let answers = everywhere();
-        if !is_unanswered(&stalled) {
-            // On a busy machine, the other uploads can be read first, so that this one is rejected.
-            stalled = stalled_upload(&server);
-        } else if answers.iter().all(|answer| answer.id == "memory-full") {
-            return Ok(answers);
-        }
-        Err(format!("{answers:?}\n{}", server.log()))
+    until("the end of the stalled upload", || {
+        let pushed = over_http(&client, "ingest", "/ingest?name=x", "text/plain", folded.as_bytes());
+        assert_eq!(pushed.status, 200, "{pushed:?}");
+        if is_unanswered(&stalled) { Err(server.log()) } else { Ok(()) }
     });
-    let grpc = over_grpc::<_, PushResponse>("grpc", server.http(), "anonymous", PUSH, request);
-    for refused in refused.into_iter().chain([grpc]) {
-        assert_eq!(refused.id, "memory-full", "{refused:?}");
-        assert!(matches!(refused.status, 503) || refused.status == Code::Unavailable as u32, "{refused:?}");
-        assert_eq!(refused.retry_after.as_deref(), Some("1"), "{refused:?}");
-        assert!(refused.said.contains("distributor.max_inflight_bytes"), "{refused:?}");
+    stalled.set_nonblocking(false).expect("a blocking socket");
+    let mut status = [0; 12];
+    stalled.read_exact(&mut status).expect("a response");
+    assert_eq!(&status, b"HTTP/1.1 503");
+}
+
+#[test]
+fn what_exceeds_the_memory_names_the_memory_limit_in_every_protocol() {
+    let server = Server::start(&["-memory-limit=134217728"]);
+    let client = server.client();
+    let request = PushRequest::decode(&push_of(&json!({}))[..]).expect("a push");
+    let mut large = request.clone();
+    large.series[0].samples[0].raw_profile = vec![0; 7 << 20].into();
+    let mut inflating = request;
+    inflating.series[0].samples[0].raw_profile = gzip(&vec![0; 5 << 20]).into();
+    let (large_body, text) = (large.encode_to_vec(), "main 1\n".repeat(600_000));
+    for refused in [
+        over_http(&client, "connect-proto", PUSH, "application/proto", &large_body),
+        over_http(&client, "connect-inflating", PUSH, "application/proto", &inflating.encode_to_vec()),
+        over_http(&client, "ingest", "/ingest?name=x", "text/plain", &large_body),
+        over_http(&client, "ingest-decoding", "/ingest?name=x", "text/plain", text.as_bytes()),
+        over_http(&client, "otlp-http", otlp::HTTP_PATH, "application/x-protobuf", &large_body),
+        over_grpc::<_, PushResponse>("grpc", server.http(), "anonymous", PUSH, large),
+    ] {
+        assert_eq!(refused.id, "too-large-for-memory", "{refused:?}");
+        assert!(refused.said.contains("raise memory_limit") && !refused.said.contains("limits."), "{refused:?}");
     }
-    // Small bodies need no memory budget. The log may be too slow for the short timeout at first.
-    until("a successful small push", || {
-        let small = over_http(&client, "ingest", "/ingest?name=x", "text/plain", b"a 1\n");
-        assert_ne!(small.id, "memory-full", "{small:?}");
-        (small.status == 200).then_some(()).ok_or_else(|| format!("{small:?}"))
-    });
-    assert!(is_unanswered(&stalled), "the stalled upload must still be waiting");
-    drop(stalled);
-    until("room again", || {
-        everywhere().iter().all(|answer| answer.id != "memory-full").then_some(()).ok_or_else(|| server.log())
-    });
 }

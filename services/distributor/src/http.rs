@@ -10,7 +10,7 @@ use flamestore_formats::ingest::{self, IngestRequest};
 use flamestore_formats::{DecodeLimits, IngestParams, Ingested};
 use flamestore_ingest::{MAX_INFLATED_BYTES, decode_limits, too_large};
 use flamestore_limits::Limits;
-use flamestore_model::{Fault, Kind};
+use flamestore_model::{Fault, FaultId, Kind};
 use flamestore_rpc::{Access, HttpRoutes, Tenants, plain_response, read_raw_body, request_budget};
 use http::HeaderMap;
 use http::header::{AsHeaderName, CONTENT_ENCODING, CONTENT_TYPE};
@@ -137,7 +137,7 @@ impl Upload {
 pub(crate) async fn read_body(headers: &HeaderMap, body: Body, limits: &Limits) -> Result<Bytes, Fault> {
     let max = limits.body_limit_bytes().unwrap_or(MAX_INFLATED_BYTES);
     let read = read_raw_body(headers, body, max).await;
-    read.map_err(|fault| if fault.kind == Kind::TooLarge { too_large(max) } else { fault })
+    read.map_err(|fault| if fault.id == FaultId::of_kind(Kind::TooLarge) { too_large(max) } else { fault })
 }
 
 fn text(headers: &HeaderMap, name: impl AsHeaderName) -> &str {

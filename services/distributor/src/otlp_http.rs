@@ -9,7 +9,7 @@ use flamestore_formats::otlp::check_json;
 use flamestore_formats::to_utf8;
 use flamestore_ingest::{MAX_INFLATED_BYTES, too_large};
 use flamestore_memory::RequestBudget;
-use flamestore_model::{Fault, Kind};
+use flamestore_model::{Fault, FaultId, Kind};
 use flamestore_rpc::errors::{error_mapping, forward_metadata, with_fault};
 use flamestore_rpc::json::{MessageIndex, Schema, Unknown};
 use flamestore_rpc::{Access, HttpRoutes, Tenants, plain_response, read_body, request_budget, to_status};
@@ -128,7 +128,8 @@ impl Handler {
         let (parts, body) = request.into_parts();
         let request_budget = request_budget(&parts.extensions);
         let read = read_body(&parts, body, max).await;
-        let body = read.map_err(|fault| if fault.kind == Kind::TooLarge { too_large(max) } else { fault })?;
+        let body =
+            read.map_err(|fault| if fault.id == FaultId::of_kind(Kind::TooLarge) { too_large(max) } else { fault })?;
         let messages = match encoding {
             Encoding::Protobuf => vec![body],
             Encoding::Json => self.messages_of(body, max, &request_budget).await?,

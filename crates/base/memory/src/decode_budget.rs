@@ -7,12 +7,13 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use flamestore_model::{Fault, FaultId};
+use flamestore_model::{Fault, FaultId, TenantId};
 use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use crate::budget::{Budget, Reservation};
 use crate::overdraft::{Grant, Overdraft};
+use crate::tenant_queues::TenantQueues;
 
 /// Maximum memory of work that runs on the calling thread. For small work, moving it to another thread costs as much as
 /// the work itself.
@@ -26,6 +27,13 @@ const LIMIT_GROWTH: usize = 4;
 const SMALL_SHARE: usize = 4;
 /// Memory that one semaphore permit represents.
 const PERMIT_BYTES: usize = 1 << 10;
+/// One request may take the budget of the process divided by this number. That fits into the quarter of the memory limit
+/// that belongs to no budget.
+const REQUEST_SHARE: usize = 3;
+/// In a small process it may take this much, which is what a profile of the default maximum size can need.
+const SMALL_PROCESS_REQUEST_BYTES: usize = 64 << 20;
+/// A process below the supported memory limit still accepts ordinary profiles.
+const MIN_REQUEST_BYTES: usize = 16 << 20;
 
 /// The memory budget of the process for decoding uploads.
 #[derive(Debug)]
@@ -34,6 +42,10 @@ pub struct DecodeBudget {
     large: Pool,
     large_permits: Arc<Semaphore>,
     overdraft: Overdraft,
+    /// The true size of all large work, including that beyond the pool. Its limit is also that of one request.
+    ceiling: Budget,
+    /// The same memory with another queue: the request with the overdraft must not wait behind one that waits for it.
+    overdraft_ceiling: Budget,
     max_bytes: usize,
     max_wait: Duration,
     /// The budget of the process, which counts the reserved memory.
@@ -44,12 +56,13 @@ pub struct DecodeBudget {
 struct Pool {
     budget: Arc<Semaphore>,
     permits: u32,
+    queues: TenantQueues,
 }
 
 impl Pool {
     fn new(bytes: usize) -> Self {
         let permits = u32::try_from(bytes / PERMIT_BYTES).unwrap_or(u32::MAX).max(1);
-        Pool { budget: Arc::new(Semaphore::new(permits as usize)), permits }
+        Pool { budget: Arc::new(Semaphore::new(permits as usize)), permits, queues: TenantQueues::default() }
     }
 
     /// Returns the number of permits for an amount of memory. Work larger than the pool needs all permits, so it runs
@@ -67,25 +80,42 @@ impl DecodeBudget {
         Self::within(&Budget::unlimited(), max_bytes, max_large, max_wait)
     }
 
-    /// Like [`DecodeBudget::new`], and also counts the memory in a budget of the process.
+    /// Like [`DecodeBudget::new`], and also counts the memory in a budget of the process. The size of that one limits
+    /// what a single request may take.
     pub fn within(counted: &Budget, max_bytes: usize, max_large: usize, max_wait: Duration) -> Arc<Self> {
         let small = max_bytes / SMALL_SHARE;
+        let whole = counted.whole_bytes();
+        let request_bytes = (whole / REQUEST_SHARE).max(SMALL_PROCESS_REQUEST_BYTES).max(max_bytes);
+        let ceiling = Budget::new("ceiling", request_bytes.min(whole).max(MIN_REQUEST_BYTES));
         Arc::new(DecodeBudget {
             small: Pool::new(small),
             large: Pool::new(max_bytes - small),
             large_permits: Arc::new(Semaphore::new(max_large.clamp(1, Semaphore::MAX_PERMITS))),
             overdraft: Overdraft::default(),
+            overdraft_ceiling: ceiling.part("overdraft", usize::MAX),
+            ceiling,
             max_bytes,
             max_wait,
             counted: counted.clone(),
         })
     }
 
-    /// Creates the budget of a request.
+    /// Returns the most memory that decoding one request may take.
+    pub fn max_request_bytes(&self) -> usize {
+        self.ceiling.max_bytes()
+    }
+
+    /// Creates the budget of a request of a member, or of the process itself.
     pub fn request_budget(self: &Arc<Self>) -> RequestBudget {
+        self.request_budget_of(None)
+    }
+
+    /// Creates the budget of a request. It waits behind at most one request of each other tenant.
+    pub fn request_budget_of(self: &Arc<Self>, tenant: Option<TenantId>) -> RequestBudget {
         RequestBudget(Some(Arc::new(RequestState {
             budget: self.clone(),
-            reservations: Arc::default(),
+            tenant,
+            held_bytes: Arc::default(),
             overdraft: Mutex::default(),
             kept: Mutex::default(),
         })))
@@ -109,8 +139,9 @@ pub struct RequestBudget(Option<Arc<RequestState>>);
 
 struct RequestState {
     budget: Arc<DecodeBudget>,
-    /// Number of reservations of the request.
-    reservations: Arc<AtomicUsize>,
+    tenant: Option<TenantId>,
+    /// The sum of the reservations of the request.
+    held_bytes: Arc<AtomicUsize>,
     /// Permit to exceed the budget.
     overdraft: Mutex<Option<OwnedSemaphorePermit>>,
     kept: Mutex<Vec<DecodeReservation>>,
@@ -118,7 +149,7 @@ struct RequestState {
 
 impl fmt::Debug for RequestState {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("RequestState").field("reservations", &self.reservations).finish_non_exhaustive()
+        f.debug_struct("RequestState").field("held_bytes", &self.held_bytes).finish_non_exhaustive()
     }
 }
 
@@ -126,8 +157,11 @@ impl fmt::Debug for RequestState {
 #[derive(Debug, Default)]
 pub struct DecodeReservation {
     permit: Option<OwnedSemaphorePermit>,
-    reservations: Option<Arc<AtomicUsize>>,
+    bytes: usize,
+    /// The sum of its request.
+    held_bytes: Option<Arc<AtomicUsize>>,
     counted: Option<Reservation>,
+    ceiling: Option<Reservation>,
 }
 
 impl DecodeReservation {
@@ -136,16 +170,21 @@ impl DecodeReservation {
         if let Some(permit) = &mut self.permit {
             drop(permit.split(permit.num_permits().saturating_sub(bytes.div_ceil(PERMIT_BYTES))));
         }
-        if let Some(counted) = &mut self.counted {
-            counted.shrink_to(bytes);
+        for reservation in self.counted.iter_mut().chain(&mut self.ceiling) {
+            reservation.shrink_to(bytes);
+        }
+        let released = self.bytes.saturating_sub(bytes);
+        self.bytes -= released;
+        if let Some(held_bytes) = &self.held_bytes {
+            held_bytes.fetch_sub(released, Ordering::Relaxed);
         }
     }
 }
 
 impl Drop for DecodeReservation {
     fn drop(&mut self) {
-        if let Some(reservations) = &self.reservations {
-            reservations.fetch_sub(1, Ordering::Relaxed);
+        if let Some(held_bytes) = &self.held_bytes {
+            held_bytes.fetch_sub(self.bytes, Ordering::Relaxed);
         }
     }
 }
@@ -183,16 +222,27 @@ impl<T> ReadAttempt<T> {
 }
 
 impl RequestBudget {
+    /// Returns the memory that the request may take beside its reservations.
+    pub fn room_bytes(&self) -> usize {
+        let Some(request) = &self.0 else { return usize::MAX };
+        request.budget.max_request_bytes().saturating_sub(request.held_bytes.load(Ordering::Relaxed))
+    }
+
     /// Runs `work`, which needs `bytes` of memory. Small work runs on the calling thread. `work` returns its result and
     /// the size of the result in memory, to which the reservation is then reduced.
     ///
     /// # Errors
-    /// `Unavailable` if the budget stays exhausted.
+    /// `TooLarge` if the request has no room for the work, and `Unavailable` if the budget stays exhausted.
     pub async fn work<T: Send + 'static>(
         &self,
         bytes: usize,
         work: impl FnOnce() -> (T, usize) + Send + 'static,
     ) -> Result<(T, DecodeReservation), Fault> {
+        let room = self.room_bytes();
+        if bytes > room {
+            let found = format_args!("processing the upload can take {bytes} bytes of memory");
+            return Err(Fault::over(FaultId::TooLargeForMemory, found, format_args!("{room} bytes")));
+        }
         let inline = bytes <= MAX_INLINE_BYTES;
         let (mut reservation, large_permit) = match &self.0 {
             Some(request) => request.admit(bytes, inline).await?,
@@ -218,14 +268,24 @@ impl RequestBudget {
     /// while it returns [`ReadAttempt::LimitTooSmall`]. It must not return that for the maximum size.
     ///
     /// # Errors
-    /// The errors of `read`, and `Unavailable` if the budget stays exhausted.
+    /// The errors of `read`, `TooLarge` if the request has no room to decode the upload, and `Unavailable` if the budget
+    /// stays exhausted.
     pub async fn read<T: Send + 'static>(
         &self,
         size: UploadSize,
         read: impl Fn(usize) -> ReadAttempt<T> + Send + Sync + 'static,
     ) -> Result<(T, DecodeReservation), Fault> {
         let read = Arc::new(read);
-        let mut cap = size.bytes.max(MIN_LIMIT_BYTES).min(size.max_bytes);
+        let max_cap = size.max_bytes.min(self.room_bytes() / size.memory_per_byte.max(1));
+        let too_large = || {
+            let found = "the uncompressed upload is larger than the memory of the server allows";
+            Fault::over(FaultId::TooLargeForMemory, found, format_args!("{max_cap} bytes"))
+        };
+        // A truncated file usually declares more than the maximum. Only `read` can tell it from a large one.
+        if max_cap == 0 || (size.bytes > max_cap && size.bytes <= size.max_bytes) {
+            return Err(too_large());
+        }
+        let mut cap = size.bytes.max(MIN_LIMIT_BYTES).min(max_cap);
         loop {
             let reading = read.clone();
             let work = move || match reading(cap) {
@@ -239,7 +299,8 @@ impl RequestBudget {
                 (Err(None), _) if cap == size.max_bytes => {
                     return Err(Fault::internal("the decoder did not reject an upload that exceeds the maximum size"));
                 }
-                (Err(None), _) => cap = cap.saturating_mul(LIMIT_GROWTH).min(size.max_bytes),
+                (Err(None), _) if cap == max_cap => return Err(too_large()),
+                (Err(None), _) => cap = cap.saturating_mul(LIMIT_GROWTH).min(max_cap),
             }
         }
     }
@@ -266,10 +327,15 @@ impl RequestState {
             return Ok((self.reservation(Some(permit), bytes), None));
         }
         let waiting = async {
-            let reservation = self.reserve(pool, bytes).await?;
-            let large_permit =
-                if inline { None } else { Some(self.budget.large_permits.clone().acquire_owned().await.ok()?) };
-            Some((reservation, large_permit))
+            let mut reservation = self.reserve(pool, bytes).await?;
+            if inline {
+                return Some((reservation, None));
+            }
+            let is_overdrawn = self.overdraft.lock().is_some();
+            let ceiling = if is_overdrawn { &self.budget.overdraft_ceiling } else { &self.budget.ceiling };
+            reservation.ceiling = Some(ceiling.reserve(bytes, self.budget.max_wait).await?);
+            let large_permit = self.budget.large_permits.clone().acquire_owned().await.ok()?;
+            Some((reservation, Some(large_permit)))
         };
         tokio::time::timeout(self.budget.max_wait, waiting).await.ok().flatten().ok_or_else(|| self.budget.full())
     }
@@ -278,9 +344,10 @@ impl RequestState {
     async fn reserve(&self, pool: &Pool, bytes: usize) -> Option<DecodeReservation> {
         let mut permit = None;
         if self.overdraft.lock().is_none() {
-            let growing = self.reservations.load(Ordering::Relaxed) > 0;
-            match self.budget.overdraft.acquire(&pool.budget, pool.permits(bytes), growing).await? {
-                Grant::Memory(memory) => permit = Some(memory),
+            let growing = self.held_bytes.load(Ordering::Relaxed) > 0;
+            let memory = pool.budget.clone().acquire_many_owned(pool.permits(bytes));
+            match self.budget.overdraft.acquire(pool.queues.in_order(self.tenant.as_ref(), memory), growing).await? {
+                Grant::Memory(memory) => permit = Some(memory.ok()?),
                 Grant::Overdraft(overdraft) => *self.overdraft.lock() = Some(overdraft),
             }
         }
@@ -288,10 +355,10 @@ impl RequestState {
     }
 
     fn reservation(&self, permit: Option<OwnedSemaphorePermit>, bytes: usize) -> DecodeReservation {
-        self.reservations.fetch_add(1, Ordering::Relaxed);
+        self.held_bytes.fetch_add(bytes, Ordering::Relaxed);
         // Work larger than the budget runs alone, so it counts only as the whole budget.
         let counted = Some(self.budget.counted.count(bytes.min(self.budget.max_bytes)));
-        DecodeReservation { permit, reservations: Some(self.reservations.clone()), counted }
+        DecodeReservation { permit, bytes, held_bytes: Some(self.held_bytes.clone()), counted, ceiling: None }
     }
 }
 
@@ -348,7 +415,7 @@ mod tests {
         let small = other.work(1000, || ((), 0)).await;
         assert!(small.is_ok(), "small work has a separate pool");
         drop(reservation);
-        let (_, all) = other.work(usize::MAX, || ((), usize::MAX)).await.unwrap();
+        let (_, all) = other.work(1 << 30, || ((), 1 << 30)).await.unwrap();
         assert_eq!(free(&budget.large), 0, "work larger than the pool runs alone");
         let fault = request_budget.work(LARGE, || ((), 0)).await.unwrap_err();
         assert!(fault.message.contains("distributor.max_decoding_bytes"), "{fault}");
@@ -401,6 +468,57 @@ mod tests {
         let fault = read(2 << 20).await.unwrap_err();
         assert!(fault.message.contains("1048576"), "the message must contain the configured limit: {fault}");
         assert_eq!(free(&budget.small), budget.small.permits);
+    }
+
+    /// The budget of a process that manages this many MiB.
+    fn in_process(mib: usize, max_wait: Duration) -> Arc<DecodeBudget> {
+        DecodeBudget::within(&Budget::new("process", mib << 20), 16 << 20, 2, max_wait)
+    }
+
+    #[tokio::test]
+    async fn a_request_takes_no_more_than_the_memory_of_the_process_allows() {
+        assert_eq!([52, 100, 3000].map(|mib| in_process(mib, LONG).max_request_bytes() >> 20), [52, 64, 1000]);
+        let request_budget = in_process(32, LONG).request_budget();
+        let (_, held) = request_budget.work(32 << 20, || ((), 16 << 20)).await.unwrap();
+        let fault = request_budget.work(17 << 20, || ((), 0)).await.unwrap_err();
+        assert_eq!(fault.id, FaultId::TooLargeForMemory);
+        // The size is declared correctly, too low, or above every limit.
+        for bytes in [2 << 20, 1, usize::MAX] {
+            let size = UploadSize { bytes, max_bytes: 64 << 20, memory_per_byte: 16 };
+            let read = |cap: usize| if cap < 2 << 20 { ReadAttempt::LimitTooSmall } else { ReadAttempt::Read((), 0) };
+            let fault = request_budget.read(size, read).await.unwrap_err();
+            assert!(fault.message.ends_with("limit 1048576 bytes: send smaller requests, or raise memory_limit"));
+        }
+        drop(held);
+        assert_eq!(request_budget.room_bytes(), 32 << 20);
+    }
+
+    #[tokio::test]
+    async fn the_overdraft_waits_while_the_process_has_no_room_for_it() {
+        let budget = in_process(32, SHORT);
+        let (first, second) = (budget.request_budget(), budget.request_budget());
+        let _small = second.work(1000, || ((), 1000)).await.unwrap();
+        let (_, large) = first.work(20 << 20, || ((), 20 << 20)).await.unwrap();
+        assert_eq!(second.work(20 << 20, || ((), 0)).await.unwrap_err().id, FaultId::MemoryFull);
+        drop(large);
+        assert!(second.work(20 << 20, || ((), 0)).await.is_ok());
+    }
+
+    #[tokio::test]
+    async fn a_tenant_does_not_wait_for_all_uploads_of_another() {
+        let budget = DecodeBudget::new(16 << 20, 1, LONG);
+        let (_, full) = budget.request_budget().work(12 << 20, || ((), 12 << 20)).await.unwrap();
+        let order = Arc::new(Mutex::new(Vec::new()));
+        let upload = async |tenant: &'static str| {
+            let order = order.clone();
+            let work = move || {
+                order.lock().push(tenant);
+                ((), 0)
+            };
+            budget.request_budget_of(TenantId::parse(tenant).ok()).work(12 << 20, work).await.unwrap();
+        };
+        tokio::join!(biased; upload("a"), upload("a"), upload("a"), upload("b"), async { drop(full) });
+        assert_eq!(*order.lock(), ["a", "b", "a", "a"]);
     }
 
     #[tokio::test]

@@ -15,6 +15,7 @@ pub mod scratch;
 pub mod slots;
 pub mod split;
 mod system;
+pub mod tenant_queues;
 
 pub use budget::{Budget, Reservation, Usage};
 pub use cache::{CacheMemory, Release};
@@ -23,3 +24,4 @@ pub use limit::{Limit, LimitSource};
 pub use scratch::{Scratch, ScratchFile};
 pub use slots::{TenantSlot, TenantSlots};
 pub use split::{MemorySplit, MemoryUse};
+pub use tenant_queues::TenantQueues;

@@ -8,8 +8,8 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 #[derive(Debug, Clone)]
 pub struct Overdraft(Arc<Semaphore>);
 
-pub enum Grant {
-    Memory(OwnedSemaphorePermit),
+pub enum Grant<T> {
+    Memory(T),
     Overdraft(OwnedSemaphorePermit),
 }
 
@@ -20,11 +20,11 @@ impl Default for Overdraft {
 }
 
 impl Overdraft {
-    /// Waits for permits of `memory`. A request that already `holds` memory can get the overdraft instead.
-    pub async fn acquire(&self, memory: &Arc<Semaphore>, permits: u32, holds: bool) -> Option<Grant> {
+    /// Waits for `memory`. A request that already `holds` some can get the overdraft instead.
+    pub async fn acquire<T>(&self, memory: impl Future<Output = T>, holds: bool) -> Option<Grant<T>> {
         tokio::select! {
             biased;
-            permit = memory.clone().acquire_many_owned(permits) => permit.ok().map(Grant::Memory),
+            memory = memory => Some(Grant::Memory(memory)),
             permit = self.0.clone().acquire_owned(), if holds => permit.ok().map(Grant::Overdraft),
         }
     }

@@ -8,7 +8,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use flamestore_contract::{AnswerPart, Health, Query, Scope, UnreadableBlock, produce};
 use flamestore_memory::{DecodeBudget, Reservation};
-use flamestore_model::{Fault, TenantId, TimeRange};
+use flamestore_model::{Fault, FaultId, TenantId, TimeRange};
 use flamestore_proto::flamestore::internal::v1 as wire;
 use flamestore_rpc::SessionId;
 use flamestore_tasks::{Priority, QueryQueue};
@@ -172,11 +172,19 @@ impl Store for StoreServer {
         let wire::UploadRequest { tenant, uploads, time_left_ms } = request.into_inner();
         let time_left = Duration::from_millis(time_left_ms);
         let count = uploads.len();
+        let has_several_pushes = !uploads.is_sorted_by(|earlier, later| earlier.index < later.index);
         let stored = async {
             let uploads = uploads.into_iter().map(upload::from_wire).collect::<Result<_, _>>()?;
             let tenant = TenantId::parse(&tenant)?;
             let budget = self.decode_budget.request_budget();
-            let results = self.local.ingester.get()?.upload(&tenant, uploads, &budget, Some(time_left)).await;
+            let mut results = self.local.ingester.get()?.upload(&tenant, uploads, &budget, Some(time_left)).await;
+            // The pushes of a call share its memory, so one that did not fit may fit alone.
+            for fault in results.iter_mut().filter_map(|result| result.fault.as_mut()) {
+                if has_several_pushes && fault.id == FaultId::TooLargeForMemory {
+                    let message = "other pushes have taken the memory for decoding: send it again in a moment";
+                    *fault = Fault::of(FaultId::MemoryFull, message);
+                }
+            }
             Ok::<_, Fault>(results.into_iter().map(upload::result_to_wire).collect())
         };
         let results = stored.await.unwrap_or_else(|refused| {

@@ -1,259 +1,362 @@
-//! Limits the total memory for request bodies that are being received. If it is exhausted, further bodies wait.
+//! Limits the request bodies of a process, from their first byte until the response.
+//!
+//! - Tenants share the memory for bodies, and the number of requests that have one, by the rule of [`TenantShares`].
+//! - A body without room waits. One body at a time leaves the shared memory, and can then grow to the maximum size.
+//! - A request without room is refused at once, because its waiting would take a connection from the others.
+//! - A body that arrives slowly is ended if it keeps other requests out.
 
-use std::pin::Pin;
 use std::sync::Arc;
-use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use axum::body::Body;
 use bytes::Bytes;
 use flamestore_memory::overdraft::{Grant, Overdraft};
-use flamestore_memory::{Budget, Reservation};
-use flamestore_model::{Fault, FaultId};
-use futures::FutureExt;
-use futures::future::BoxFuture;
-use http_body::{Frame, SizeHint};
+use flamestore_memory::{Budget, Reservation, TenantQueues};
+use flamestore_model::{Fault, FaultId, TenantId};
+use futures::{StreamExt, stream};
+use http_body::{Body as _, Frame};
+use http_body_util::{BodyExt, StreamBody};
 use parking_lot::Mutex;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::sync::OwnedSemaphorePermit;
+use tokio::time::{Instant, timeout};
 
-/// Number of bytes at the start of each body that are not counted. Most bodies are smaller, and the number of
-/// connections is limited.
-pub const FREE_BYTES: usize = 64 << 10;
+use crate::tenant_shares::{Share, TenantShares};
+
+/// The start of a call between members is not counted, so probes and small calls always have room.
+const MEMBER_FREE_BYTES: usize = 64 << 10;
+/// Up to this much of a declared size is reserved before the body is read. Otherwise all ordinary pushes could hold a part
+/// of their memory, and wait for the rest.
+const MAX_ADVANCE_BYTES: usize = 256 << 10;
+/// The speed of a body is judged whenever the server has waited this long for its sender. A push waits longer for memory.
+const SPEED_WINDOW: Duration = Duration::from_secs(2);
+/// A body is slow if it grows in that time by less than this, or by less than its size divided by [`MIN_GROWTH_SHARE`].
+const MIN_GROWTH_BYTES: usize = 16 << 10;
+const MIN_GROWTH_SHARE: usize = 16;
+
+/// The limits of a [`BodyBudget`].
+#[derive(Debug, Clone, Copy)]
+pub struct BodyLimits {
+    /// The memory that all bodies share.
+    pub shared_bytes: usize,
+    /// The largest body of a client.
+    pub max_body_bytes: usize,
+    /// The number of requests with a body that clients can have in progress.
+    pub max_requests: usize,
+    /// A body that waits longer for memory fails with `Unavailable`.
+    pub max_wait: Duration,
+}
 
 /// Memory for the request bodies of the whole process.
 #[derive(Debug)]
 pub struct BodyBudget {
-    memory: Arc<Semaphore>,
+    memory: Arc<TenantShares>,
+    /// Each request counts as 1.
+    requests: Arc<TenantShares>,
+    queues: TenantQueues,
     overdraft: Overdraft,
-    max_bytes: usize,
-    max_wait: Duration,
-    /// The budget of the process, which counts the received bytes.
-    counted: Budget,
+    /// Counts the body that has the overdraft.
+    overdrawn: Budget,
+    /// Each body that waits for memory counts as 1.
+    waiting: Budget,
+    limits: BodyLimits,
 }
 
 impl BodyBudget {
-    /// Limits the total memory of bodies to `max_bytes`. A body that waits longer than `max_wait` fails with
-    /// `Unavailable`. A body larger than the budget waits until it is the only one.
-    pub fn new(max_bytes: usize, max_wait: Duration) -> Arc<Self> {
-        Self::within(&Budget::unlimited(), max_bytes, max_wait)
+    /// Counts the memory as the part `bodies` of the budget of the `process`.
+    pub fn new(process: &Budget, limits: BodyLimits) -> Arc<Self> {
+        Arc::new(BodyBudget {
+            memory: TenantShares::new(process.part("bodies", limits.shared_bytes)),
+            requests: TenantShares::new(Budget::new("requests", limits.max_requests)),
+            queues: TenantQueues::default(),
+            overdraft: Overdraft::default(),
+            overdrawn: process.part("bodies", limits.max_body_bytes),
+            waiting: Budget::unlimited(),
+            limits,
+        })
     }
 
-    /// Like [`BodyBudget::new`], and also counts the memory in a budget of the process.
-    pub fn within(counted: &Budget, max_bytes: usize, max_wait: Duration) -> Arc<Self> {
-        let max_bytes = max_bytes.clamp(1, Semaphore::MAX_PERMITS);
-        let (memory, overdraft) = (Arc::new(Semaphore::new(max_bytes)), Overdraft::default());
-        Arc::new(BodyBudget { memory, overdraft, max_bytes, max_wait, counted: counted.clone() })
+    /// Counts the body of a client while it is received. Drop the reservation after the response.
+    pub(crate) fn limit(self: &Arc<Self>, tenants: &[TenantId], body: Body) -> Result<(Body, BodyReservation), Fault> {
+        if !self.requests.has_room(tenants) {
+            let requests = self.requests.budget();
+            let message = format!(
+                "{} requests are in progress, and the server has connections for {}, which tenants share: try again in a moment",
+                requests.used_bytes(),
+                requests.max_bytes()
+            );
+            return Err(Fault::of(FaultId::Overloaded, message));
+        }
+        Ok(self.receive(tenants, Some(self.requests.count(tenants, 1)), body))
     }
 
-    /// Counts a body while it is received. Drop the reservation after the response.
-    pub(crate) fn limit(self: &Arc<Self>, body: Body) -> (Body, BodyReservation) {
-        let memory = BodyReservation::default();
-        let limited =
-            LimitedBody { body, budget: self.clone(), memory: memory.clone(), free: FREE_BYTES, waiting: None };
-        (Body::new(limited), memory)
+    /// Like [`BodyBudget::limit`], for a call of a member. It is never refused for its size or its speed.
+    pub(crate) fn limit_call(self: &Arc<Self>, body: Body) -> (Body, BodyReservation) {
+        self.receive(&[], None, body)
     }
 
-    /// Waits for memory. A body that already has memory (`holds`) can get the overdraft instead.
-    async fn grant(self: Arc<Self>, permits: u32, holds: bool) -> Result<Grant, Fault> {
-        let grant = self.overdraft.acquire(&self.memory, permits, holds);
-        tokio::time::timeout(self.max_wait, grant).await.ok().flatten().ok_or_else(|| self.full())
+    fn receive(self: &Arc<Self>, tenants: &[TenantId], request: Option<Share>, body: Body) -> (Body, BodyReservation) {
+        let is_of_member = request.is_none();
+        let held = Held { share: self.memory.count(tenants, 0), overdraft: None, _request: request };
+        let reservation = BodyReservation(Arc::new(Mutex::new(held)));
+        let receiver = Receiver {
+            body,
+            budget: self.clone(),
+            tenants: tenants.to_vec(),
+            is_of_member,
+            reservation: reservation.clone(),
+            reserved_bytes: 0,
+            received_bytes: 0,
+            window: SpeedWindow::default(),
+        };
+        let frames = stream::try_unfold(receiver, |mut receiver| async move {
+            let frame = receiver.next_frame().await?;
+            Ok::<_, axum::Error>(frame.map(|frame| (frame, receiver)))
+        });
+        (Body::new(StreamBody::new(frames.fuse())), reservation)
     }
 
-    fn full(&self) -> Fault {
-        Fault::of(
-            FaultId::MemoryFull,
-            format!(
-                "request bodies used all of {} bytes (distributor.max_inflight_bytes) for {:?}: \
-                 try again in a moment",
-                self.max_bytes, self.max_wait
-            ),
-        )
+    fn full(&self) -> axum::Error {
+        let message = format!(
+            "the memory for request bodies had no room for {:?}; tenants share its {} bytes, which the memory limit and \
+             distributor.max_inflight_bytes bound: try again in a moment",
+            self.limits.max_wait, self.limits.shared_bytes
+        );
+        axum::Error::new(Fault::of(FaultId::MemoryFull, message))
     }
 }
 
 /// The memory reserved for a body.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone)]
 pub(crate) struct BodyReservation(Arc<Mutex<Held>>);
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 struct Held {
-    permit: Option<OwnedSemaphorePermit>,
-    /// Permit to exceed the budget.
-    overdraft: Option<OwnedSemaphorePermit>,
-    counted: Option<Reservation>,
+    share: Share,
+    /// The memory of the whole body after it has left the shared memory, and the permit for that.
+    overdraft: Option<(Reservation, OwnedSemaphorePermit)>,
+    _request: Option<Share>,
 }
 
 impl BodyReservation {
-    fn bytes(&self) -> usize {
-        self.0.lock().permit.as_ref().map_or(0, OwnedSemaphorePermit::num_permits)
-    }
-
-    fn count(&self, bytes: usize, memory: &Budget) {
-        if bytes > 0 {
-            let mut taken = self.0.lock();
-            let counted = taken.counted.get_or_insert_with(|| memory.empty());
-            counted.set(counted.bytes() + bytes);
-        }
-    }
-
     fn is_overdrawn(&self) -> bool {
         self.0.lock().overdraft.is_some()
     }
 
-    fn add(&self, grant: Grant) {
-        let mut held = self.0.lock();
-        match (grant, &mut held.permit) {
-            (Grant::Overdraft(permit), _) => held.overdraft = Some(permit),
-            (Grant::Memory(more), Some(held)) => held.merge(more),
-            (Grant::Memory(more), none) => *none = Some(more),
+    fn set(&self, bytes: usize) {
+        let Held { share, overdraft, .. } = &mut *self.0.lock();
+        match overdraft {
+            None => share.set(bytes),
+            Some((reservation, _)) => {
+                share.set(0);
+                reservation.set(bytes);
+            }
         }
     }
 }
 
-type Wait = BoxFuture<'static, Result<Grant, Fault>>;
+#[derive(Debug, Default)]
+struct SpeedWindow {
+    /// The time for which the server has waited for the sender.
+    waited: Duration,
+    /// The size of the body at the start of the window.
+    start_bytes: usize,
+}
 
-struct LimitedBody {
+/// Receives one body.
+struct Receiver {
     body: Body,
     budget: Arc<BodyBudget>,
-    memory: BodyReservation,
-    free: usize,
-    /// A received frame that waits for memory.
-    waiting: Option<(Frame<Bytes>, Wait)>,
+    tenants: Vec<TenantId>,
+    is_of_member: bool,
+    reservation: BodyReservation,
+    reserved_bytes: usize,
+    received_bytes: usize,
+    window: SpeedWindow,
 }
 
-impl LimitedBody {
-    /// Reserves memory for a frame. Returns `None` if the frame has to wait.
-    fn admit(&mut self, frame: Frame<Bytes>) -> Option<Frame<Bytes>> {
-        let bytes = frame.data_ref().map_or(0, Bytes::len);
-        let free = bytes.min(self.free);
-        self.free -= free;
-        self.memory.count(bytes - free, &self.budget.counted);
-        if self.memory.is_overdrawn() {
-            return Some(frame);
+impl Receiver {
+    async fn next_frame(&mut self) -> Result<Option<Frame<Bytes>>, axum::Error> {
+        if self.received_bytes == 0 {
+            let declared = usize::try_from(self.body.size_hint().lower()).unwrap_or(usize::MAX);
+            self.check_size(declared)?;
+            self.reserve(declared.min(MAX_ADVANCE_BYTES)).await?;
         }
-        // A body that already has the whole budget can continue.
-        let held = self.memory.bytes();
-        let bytes = (bytes - free).min(self.budget.max_bytes - held);
-        let Some(permits) = u32::try_from(bytes).ok().filter(|n| *n > 0) else { return Some(frame) };
-        if let Ok(permit) = self.budget.memory.clone().try_acquire_many_owned(permits) {
-            self.memory.add(Grant::Memory(permit));
-            return Some(frame);
-        }
-        self.waiting = Some((frame, self.budget.clone().grant(permits, held > 0).boxed()));
-        None
+        let Some(frame) = self.read().await? else { return Ok(None) };
+        self.received_bytes += frame.data_ref().map_or(0, Bytes::len);
+        self.check_size(self.received_bytes)?;
+        self.reserve(self.received_bytes).await?;
+        Ok(Some(frame))
     }
-}
 
-impl http_body::Body for LimitedBody {
-    type Data = Bytes;
-    type Error = axum::Error;
+    fn check_size(&self, bytes: usize) -> Result<(), axum::Error> {
+        let max = self.budget.limits.max_body_bytes;
+        if bytes <= max || self.is_of_member {
+            return Ok(());
+        }
+        let found = "the body is larger than the memory of the server allows";
+        Err(axum::Error::new(Fault::over(FaultId::TooLargeForMemory, found, format_args!("{max} bytes"))))
+    }
 
-    fn poll_frame(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, axum::Error>>> {
+    /// Waits until the body has memory for its first `bytes`.
+    async fn reserve(&mut self, bytes: usize) -> Result<(), axum::Error> {
+        let bytes = if self.is_of_member { bytes.saturating_sub(MEMBER_FREE_BYTES) } else { bytes };
+        if bytes <= self.reserved_bytes {
+            return Ok(());
+        }
+        let budget = &self.budget;
+        if !self.reservation.is_overdrawn() && !budget.memory.has_room(&self.tenants) {
+            let _waiting = budget.waiting.count(1);
+            let room = budget.queues.in_order(self.tenants.first(), budget.memory.until_room(&self.tenants));
+            let grant = timeout(budget.limits.max_wait, budget.overdraft.acquire(room, self.reserved_bytes > 0)).await;
+            if let Grant::Overdraft(permit) = grant.ok().flatten().ok_or_else(|| budget.full())? {
+                self.reservation.0.lock().overdraft = Some((budget.overdrawn.empty(), permit));
+            }
+        }
+        self.reservation.set(bytes);
+        self.reserved_bytes = bytes;
+        Ok(())
+    }
+
+    /// Waits for the sender.
+    async fn read(&mut self) -> Result<Option<Frame<Bytes>>, axum::Error> {
         loop {
-            if let Some((_, memory)) = &mut self.waiting {
-                let memory = ready!(memory.poll_unpin(cx));
-                let frame = self.waiting.take().map(|(frame, _)| frame);
-                return Poll::Ready(match memory {
-                    Ok(grant) => {
-                        self.memory.add(grant);
-                        frame.map(Ok)
-                    }
-                    Err(fault) => Some(Err(axum::Error::new(fault))),
-                });
+            let started = Instant::now();
+            let frame = timeout(SPEED_WINDOW.saturating_sub(self.window.waited), self.body.frame()).await;
+            if let Ok(frame) = frame {
+                self.window.waited += started.elapsed();
+                return frame.transpose();
             }
-            match ready!(Pin::new(&mut self.body).poll_frame(cx)) {
-                Some(Ok(frame)) => {
-                    if let Some(frame) = self.admit(frame) {
-                        return Poll::Ready(Some(Ok(frame)));
-                    }
-                }
-                end => return Poll::Ready(end),
+            if self.is_slow() && self.keeps_others_out() {
+                let message = "the body arrives too slowly, and other requests need its room: send it again";
+                return Err(axum::Error::new(Fault::of(FaultId::MemoryFull, message)));
             }
+            self.window = SpeedWindow { waited: Duration::ZERO, start_bytes: self.received_bytes };
         }
     }
 
-    fn is_end_stream(&self) -> bool {
-        self.waiting.is_none() && self.body.is_end_stream()
+    fn is_slow(&self) -> bool {
+        let growth = self.received_bytes - self.window.start_bytes;
+        growth < MIN_GROWTH_BYTES.max(self.received_bytes / MIN_GROWTH_SHARE)
     }
 
-    fn size_hint(&self) -> SizeHint {
-        match self.waiting {
-            None => self.body.size_hint(),
-            Some(_) => SizeHint::default(),
-        }
+    /// A tenant that still has room holds less than each tenant without, so its slow senders stay.
+    fn keeps_others_out(&self) -> bool {
+        let BodyBudget { memory, requests, waiting, .. } = &*self.budget;
+        let has_wanted_memory =
+            waiting.used_bytes() > 0 && (self.reservation.is_overdrawn() || !memory.has_room(&self.tenants));
+        !self.is_of_member && (has_wanted_memory || !requests.has_room(&self.tenants))
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use futures::StreamExt;
-    use http_body_util::BodyExt;
+    use std::pin::pin;
+
+    use futures::FutureExt;
 
     use super::*;
 
-    const SHORT: Duration = Duration::from_millis(10);
+    const LIMITS: BodyLimits =
+        BodyLimits { shared_bytes: 100, max_body_bytes: 1000, max_requests: 8, max_wait: Duration::from_secs(5) };
 
-    fn body(pieces: &[usize]) -> Body {
-        let pieces: Vec<_> = pieces.iter().map(|n| Ok::<_, Fault>(Bytes::from(vec![0; *n]))).collect();
-        Body::from_stream(futures::stream::iter(pieces))
+    fn budget() -> Arc<BodyBudget> {
+        BodyBudget::new(&Budget::unlimited(), LIMITS)
     }
 
-    async fn read(body: Body) -> Result<usize, Fault> {
+    fn tenant(name: &str) -> [TenantId; 1] {
+        [TenantId::parse(name).unwrap()]
+    }
+
+    fn pieces(sizes: &[usize]) -> impl futures::Stream<Item = Result<Bytes, Fault>> + use<> {
+        stream::iter(Vec::from_iter(sizes.iter().map(|size| Ok(Bytes::from(vec![0; *size])))))
+    }
+
+    fn body(sizes: &[usize]) -> Body {
+        Body::from_stream(pieces(sizes))
+    }
+
+    fn stalled(sizes: &[usize]) -> Body {
+        Body::from_stream(pieces(sizes).chain(stream::pending()))
+    }
+
+    async fn read(body: Body) -> Result<usize, FaultId> {
         match body.collect().await {
             Ok(whole) => Ok(whole.to_bytes().len()),
-            Err(e) => Err(crate::body::fault_in(&e).expect("a fault of the server")),
+            Err(e) => Err(crate::body::fault_in(&e).expect("a fault of the server").id),
         }
     }
 
-    #[tokio::test]
-    async fn bodies_wait_for_memory_and_fail_after_a_timeout() {
-        let budget = BodyBudget::new(100, SHORT);
-        let (first, held) = budget.limit(body(&[FREE_BYTES, 60]));
-        assert_eq!(read(first).await.unwrap(), FREE_BYTES + 60);
-        assert_eq!(held.bytes(), 60);
-        let (second, _) = budget.limit(body(&[FREE_BYTES + 41]));
-        let fault = read(second).await.unwrap_err();
-        assert_eq!(fault.id, FaultId::MemoryFull);
-        assert!(fault.message.contains("distributor.max_inflight_bytes"), "{fault}");
-        let (memory, overdraft) = (budget.memory.clone(), budget.overdraft.clone());
-        let (max_wait, counted) = (Duration::from_secs(60), Budget::unlimited());
-        let patient = BodyBudget { max_wait, memory, overdraft, counted, ..*budget };
-        let (third, memory) = Arc::new(patient).limit(body(&[FREE_BYTES + 41]));
-        let (third, ()) = tokio::join!(read(third), async { drop(held) });
-        assert_eq!((third.unwrap(), memory.bytes()), (FREE_BYTES + 41, 41));
-        drop(memory);
-        assert_eq!(budget.memory.available_permits(), 100);
+    /// Returns the reservation of a request that has not got its response yet.
+    async fn upload(budget: &Arc<BodyBudget>, name: &str, body: Body) -> Result<BodyReservation, FaultId> {
+        let (body, reservation) = budget.limit(&tenant(name), body).map_err(|fault| fault.id)?;
+        read(body).await.map(|_| reservation)
     }
 
-    #[tokio::test]
-    async fn a_body_larger_than_the_budget_is_received_alone() {
-        let budget = BodyBudget::new(100, SHORT);
-        let (large, held) = budget.limit(body(&[FREE_BYTES + 70, 70, 70]));
-        assert_eq!(read(large).await.unwrap(), FREE_BYTES + 210);
-        assert_eq!(held.bytes(), 100);
-        let (small, _) = budget.limit(body(&[FREE_BYTES / 2, FREE_BYTES / 2]));
-        assert_eq!(read(small).await.unwrap(), FREE_BYTES);
+    #[tokio::test(start_paused = true)]
+    async fn a_tenant_waits_for_its_own_bodies_and_leaves_room_for_others() {
+        let budget = budget();
+        let first = upload(&budget, "a", body(&[60])).await.unwrap();
+        assert_eq!(upload(&budget, "a", body(&[1])).await.unwrap_err(), FaultId::MemoryFull);
+        assert!(upload(&budget, "b", body(&[30])).await.is_ok());
+        let (second, ()) = tokio::join!(biased; upload(&budget, "a", body(&[1])), async { drop(first) });
+        drop(second.unwrap());
+        assert_eq!((budget.memory.budget().used_bytes(), budget.requests.budget().used_bytes()), (0, 0));
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
+    async fn a_large_body_leaves_the_shared_memory_and_has_a_maximum() {
+        let budget = budget();
+        let large = upload(&budget, "a", body(&[70, 70, 860])).await.unwrap();
+        assert_eq!((budget.memory.budget().used_bytes(), budget.overdrawn.used_bytes()), (0, 1000));
+        assert_eq!(upload(&budget, "a", body(&[70, 70])).await.unwrap_err(), FaultId::MemoryFull);
+        drop(large);
+        for too_large in [body(&[70, 931]), Body::from(vec![0; 1001])] {
+            assert_eq!(upload(&budget, "a", too_large).await.unwrap_err(), FaultId::TooLargeForMemory);
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
     async fn bodies_that_hold_memory_and_need_more_do_not_deadlock() {
-        let budget = BodyBudget::new(100, Duration::from_secs(60));
-        let all_hold = Arc::new(tokio::sync::Barrier::new(4));
-        let upload = || {
-            let (budget, all_hold) = (budget.clone(), all_hold.clone());
-            async move {
-                let rest = async move {
-                    all_hold.wait().await;
-                    Ok::<_, Fault>(Bytes::from(vec![0; 90]))
-                };
-                let first = futures::stream::iter([Ok(Bytes::from(vec![0; FREE_BYTES + 25]))]);
-                let body = Body::from_stream(first.chain(futures::stream::once(rest)));
-                let (body, _reservation) = budget.limit(body);
-                read(body).await.unwrap()
-            }
+        let budget = budget();
+        let growing = async |name: &str| {
+            let rest = stream::once(tokio::time::sleep(Duration::from_secs(1))).flat_map(|()| pieces(&[90, 90]));
+            upload(&budget, name, Body::from_stream(pieces(&[25]).chain(rest))).await.is_ok()
         };
-        let read = tokio::join!(upload(), upload(), upload(), upload());
-        assert_eq!(read, (FREE_BYTES + 115, FREE_BYTES + 115, FREE_BYTES + 115, FREE_BYTES + 115));
-        assert_eq!((budget.memory.available_permits(), budget.overdraft.available_permits()), (100, 1));
+        assert_eq!(tokio::join!(growing("a"), growing("b"), growing("c"), growing("d")), (true, true, true, true));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_slow_body_is_ended_only_if_it_keeps_others_out() {
+        for sizes in [&[60][..], &[60, 500]] {
+            let budget = budget();
+            let mut of_a = pin!(upload(&budget, "a", stalled(sizes)));
+            let mut of_b = pin!(upload(&budget, "b", stalled(&[5])));
+            assert!(timeout(Duration::from_secs(60), &mut of_a).await.is_err(), "no request waits");
+            assert!((&mut of_b).now_or_never().is_none());
+            let waiting = async { tokio::join!(of_a, upload(&budget, "a", body(&[60, 60]))) };
+            let (slow, fast) = tokio::select! {
+                both = waiting => both,
+                _ = of_b => panic!("the body of a tenant with room was ended"),
+            };
+            assert_eq!((slow.unwrap_err(), fast.is_ok()), (FaultId::MemoryFull, true));
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_tenant_has_at_most_half_of_the_requests() {
+        let budget = budget();
+        let mut of_a = Vec::from_iter((0..8).map_while(|_| budget.limit(&tenant("a"), stalled(&[])).ok()));
+        assert_eq!(of_a.len(), 4);
+        assert!(upload(&budget, "b", body(&[1])).await.is_ok());
+        let (silent, _reservation) = of_a.remove(0);
+        assert_eq!(read(silent).await, Err(FaultId::MemoryFull));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn small_calls_of_members_always_have_room() {
+        let budget = budget();
+        let _all = upload(&budget, "a", body(&[100])).await.unwrap();
+        let (call, _reservation) = budget.limit_call(body(&[MEMBER_FREE_BYTES]));
+        assert_eq!(read(call).await, Ok(MEMBER_FREE_BYTES));
     }
 }

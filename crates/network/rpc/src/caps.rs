@@ -6,6 +6,8 @@ pub const PUSH_BYTES: usize = 256 << 20;
 pub const MESSAGE_BYTES: usize = 100 << 20;
 /// Limit of messages about debug information, which are small.
 pub const DEBUGINFO_BYTES: usize = 5 << 20;
+/// Limit of a health check. No memory budget counts it.
+const PROBE_BYTES: usize = 4 << 10;
 
 /// Limits of inflated RPC messages, in bytes.
 #[derive(Debug, Clone, Copy)]
@@ -28,6 +30,8 @@ impl BodyCaps {
             self.push
         } else if path.starts_with("/debuginfo.") {
             self.debuginfo
+        } else if path.starts_with("/grpc.health.") {
+            PROBE_BYTES
         } else {
             self.other
         }

@@ -9,7 +9,7 @@ use std::time::Duration;
 use axum::body::Body;
 use flamestore_clock::Clock;
 use flamestore_memory::DecodeBudget;
-use flamestore_model::{Fault, QueryReport};
+use flamestore_model::{Fault, QueryReport, TenantId};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use http::header::{CONTENT_TYPE, HeaderValue};
@@ -20,7 +20,7 @@ use tonic::Status;
 use tower::Service;
 
 use crate::body::declared_size;
-use crate::body_budget::{BodyBudget, FREE_BYTES};
+use crate::body_budget::BodyBudget;
 use crate::caps::BodyCaps;
 use crate::errors::{connect_response, plain_response, text_response, to_status};
 use crate::gate::{Gate, Requester, is_browser};
@@ -99,7 +99,7 @@ impl ProcessService {
             && let Some(router) = &self.inner.internal
         {
             let label = internal::route(request.uri().path());
-            let watch = self.watch(&request, label.clone());
+            let watch = self.watch(&request, label.clone(), None);
             let (parts, body) = request.into_parts();
             if let Err(fault) = self.inner.guard.check_member(&parts, &label) {
                 return watch.follow(to_status(fault).into_http());
@@ -111,7 +111,7 @@ impl ProcessService {
         }
         let mut request = paths::normalised(request, self.inner.path_prefix.as_ref());
         let target = self.target(&request);
-        let (protocol, watch) = (target.protocol, self.watch(&request, target.label.clone()));
+        let (protocol, watch) = (target.protocol, self.watch(&request, target.label.clone(), Some(target.access)));
         let (report, is_head) = (QueryReport::default(), request.method() == http::Method::HEAD);
         request.extensions_mut().insert(report.clone());
         let is_push = target.access == Access::Write && request.method() == http::Method::POST;
@@ -124,7 +124,7 @@ impl ProcessService {
             Err(_) => Self::panicked(protocol),
         };
         if let Some(push) = push {
-            push.finish(&response);
+            push.finish(&mut response);
         }
         report::add_headers(&report, response.headers_mut());
         // hyper would send the body of an error over HTTP/2, which clients treat as a protocol error.
@@ -162,7 +162,7 @@ impl ProcessService {
     }
 
     /// Starts to measure a request. `route` is its label.
-    fn watch(&self, request: &Request<Body>, route: Arc<str>) -> Watch {
+    fn watch(&self, request: &Request<Body>, route: Arc<str>, access: Option<Access>) -> Watch {
         let inner = &self.inner;
         let grpc = self.port == Port::Grpc;
         let in_flight = inner.observer.started(if grpc { "gRPC" } else { request.method().as_str() }, &route);
@@ -172,7 +172,9 @@ impl ProcessService {
             started_nanos: inner.clock.monotonic_nanos(),
             method: request.method().clone(),
             route,
+            access,
             status: StatusCode::from_u16(499).unwrap_or(StatusCode::BAD_REQUEST),
+            grpc_code: None,
             grpc: grpc.then_some(true),
             bytes_in: declared_size(request.headers()).unwrap_or(0) as u64,
             bytes_out: 0,
@@ -223,22 +225,33 @@ impl ProcessService {
         response
     }
 
+    /// Returns the tenants whose shares a request takes. The only tenant of a server need not leave room for others.
+    fn sharing_tenants(&self, parts: &Parts) -> Vec<TenantId> {
+        if self.inner.tenancy != Tenancy::Several {
+            return Vec::new();
+        }
+        parts.extensions.get::<Tenants>().map_or_else(|| vec![TenantId::anonymous()], |tenants| tenants.all().to_vec())
+    }
+
     async fn dispatch(&self, target: &Target<'_>, mut parts: Parts, body: Body) -> Response<Body> {
         let inner = &self.inner;
         if let Some(trace) = parts.extensions.get::<PushTrace>() {
             trace.facts().tenant = Tenants::of(&parts.extensions).and_then(|it| it.single().cloned()).ok();
         }
+        let tenants = self.sharing_tenants(&parts);
         // This budget and its reservations exist until the response is complete.
-        let request_budget = inner.decode_budget.as_ref().map(DecodeBudget::request_budget).unwrap_or_default();
+        let request_budget = inner.decode_budget.as_ref().map(|it| it.request_budget_of(tenants.first().cloned()));
+        let request_budget = request_budget.unwrap_or_default();
         parts.extensions.insert(request_budget.clone());
-        let small = declared_size(&parts.headers).map_or(body.is_end_stream(), |size| size <= FREE_BYTES);
+        // Probes of gRPC have a body, and must be answered under any load.
+        let is_counted = !body.is_end_stream() && !target.is_streamed && !parts.uri.path().starts_with(HEALTH_SERVICE);
         // The reservation exists until the response is complete, which is longer than the body itself.
-        let (body, _reservation) = match inner.body_budget.as_ref().filter(|_| !small && !target.is_streamed) {
-            None => (body, None),
-            Some(body_budget) => {
-                let (body, reservation) = body_budget.limit(body);
-                (body, Some(reservation))
-            }
+        let (body, _reservation) = match &inner.body_budget {
+            Some(body_budget) if is_counted => match body_budget.limit(&tenants, body) {
+                Ok((body, reservation)) => (body, Some(reservation)),
+                Err(fault) => return target.error(&parts.headers, fault),
+            },
+            _ => (body, None),
         };
         let budget = inner.response_budget.as_ref().filter(|_| target.access == Access::Read);
         let budget = budget.and_then(|budget| Some((budget, parts.extensions.get::<Tenants>()?.all().to_vec())));
@@ -295,6 +308,7 @@ impl Target<'_> {
     }
 }
 
+const HEALTH_SERVICE: &str = "/grpc.health.v1.Health/";
 const PANICKED: &str = "this request triggered a bug in the server: see its log";
 
 impl Service<Request<Body>> for ProcessService {

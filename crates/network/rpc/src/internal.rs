@@ -33,7 +33,7 @@ pub(crate) async fn answer(
     let (body, _reservation) = match body_budget {
         None => (body, None),
         Some(body_budget) => {
-            let (body, reservation) = body_budget.limit(body);
+            let (body, reservation) = body_budget.limit_call(body);
             (body, Some(reservation))
         }
     };

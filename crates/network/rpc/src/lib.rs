@@ -43,12 +43,13 @@ mod paths;
 mod pushes;
 mod route_table;
 mod routes;
+mod tenant_shares;
 mod timeout;
 mod zstandard;
 
 pub use accept::Capabilities;
 pub use body::{read_body, read_raw_body, request_budget, stream_body};
-pub use body_budget::BodyBudget;
+pub use body_budget::{BodyBudget, BodyLimits};
 pub use caps::BodyCaps;
 pub use dispatch::ProcessService;
 pub use encoding::accepts_encoding;

@@ -1,41 +1,36 @@
 //! Counts large responses in the memory of the process until their clients have read them.
 
-use std::collections::HashMap;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 
 use axum::body::{Body, Bytes};
-use flamestore_memory::{Budget, Reservation};
+use flamestore_memory::Budget;
 use flamestore_model::{Fault, FaultId, TenantId};
 use http_body::{Body as _, Frame, SizeHint};
 use http_body_util::BodyExt;
-use parking_lot::Mutex;
+
+use crate::tenant_shares::{Share, TenantShares};
 
 /// Smaller responses are not counted, so slow clients of large ones cannot keep them out.
 const FREE_BYTES: usize = 256 << 10;
 const RETRY_AFTER_SECS: u32 = 1;
 
-/// The memory for responses that are being sent. It cannot be taken back, so a tenant gets more only while it holds less than
-/// is free. The last response may exceed the budget, so each size can be sent.
+/// The memory for responses that are being sent. Tenants share it.
 #[derive(Debug, Clone)]
 pub struct ResponseBudget {
-    memory: Budget,
-    /// The bytes of each tenant that has some.
-    held: Arc<Mutex<HashMap<TenantId, usize>>>,
+    shares: Arc<TenantShares>,
 }
 
 /// Counts a response until it is dropped.
 #[derive(Debug)]
 pub struct ResponseMemory {
-    budget: ResponseBudget,
-    tenants: Vec<TenantId>,
-    memory: Reservation,
+    _share: Share,
 }
 
 impl ResponseBudget {
     pub fn new(memory: Budget) -> Self {
-        ResponseBudget { memory, held: Arc::default() }
+        ResponseBudget { shares: TenantShares::new(memory) }
     }
 
     /// Counts the source of a streamed response.
@@ -44,21 +39,17 @@ impl ResponseBudget {
     }
 
     fn check(&self, tenants: &[TenantId], bytes: usize) -> Result<(), Fault> {
-        let (held, used) = (self.held.lock(), self.memory.used_bytes());
-        let own = tenants.iter().filter_map(|tenant| held.get(tenant).copied()).max().unwrap_or(0);
-        if bytes <= FREE_BYTES || own < self.memory.max_bytes().saturating_sub(used) {
+        if bytes <= FREE_BYTES || self.shares.has_room(tenants) {
             return Ok(());
         }
+        let used = self.shares.budget().used_bytes();
         let message =
             format!("{used} bytes of other responses wait for slow clients: retry, or raise the memory limit");
         Err(Fault::of(FaultId::MemoryFull, message).again_after(RETRY_AFTER_SECS))
     }
 
     fn count(&self, tenants: &[TenantId], bytes: usize) -> ResponseMemory {
-        let mut held = self.held.lock();
-        tenants.iter().for_each(|tenant| *held.entry(tenant.clone()).or_default() += bytes);
-        drop(held);
-        ResponseMemory { budget: self.clone(), tenants: tenants.to_vec(), memory: self.memory.count(bytes) }
+        ResponseMemory { _share: self.shares.count(tenants, bytes) }
     }
 
     /// Fails if the body is large and there is no room. Without a known size, its first frame decides, because a stream that
@@ -75,16 +66,6 @@ impl ResponseBudget {
         };
         self.check(&tenants, size)?;
         Ok(Body::new(CountedBody { first, body, budget: self.clone(), tenants }))
-    }
-}
-
-impl Drop for ResponseMemory {
-    fn drop(&mut self) {
-        let mut held = self.budget.held.lock();
-        for tenant in &self.tenants {
-            held.entry(tenant.clone()).and_modify(|bytes| *bytes -= self.memory.bytes());
-        }
-        held.retain(|_, bytes| *bytes > 0);
     }
 }
 
@@ -147,6 +128,6 @@ mod tests {
         assert_eq!(of_a.len(), 4);
         assert!(budget.hold(&a, FREE_BYTES).is_ok() && budget.hold(&b, 100 * mib).is_ok());
         drop(of_a);
-        assert!(budget.held.lock().is_empty() && budget.hold(&a, mib).is_ok());
+        assert!(budget.hold(&a, mib).is_ok());
     }
 }

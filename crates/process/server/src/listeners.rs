@@ -2,6 +2,7 @@
 
 mod connection;
 mod handshake;
+mod limits;
 mod slots;
 mod timeouts;
 mod write_timeout;
@@ -15,7 +16,7 @@ use std::time::Duration;
 use axum::body::Body;
 use flamestore_model::Fault;
 use flamestore_tasks::Periodic;
-use flamestore_trust::{LogLimit, PortTls};
+use flamestore_trust::PortTls;
 use http::{Request, Response};
 use socket2::{Domain, Protocol, Socket, Type};
 use tokio::net::TcpListener;
@@ -24,6 +25,7 @@ use tokio_util::task::TaskTracker;
 use tower::Service;
 
 use handshake::Port;
+use limits::PortKind;
 use slots::{ActiveRequests, ConnectionSlots};
 
 /// Addresses and timeouts.
@@ -43,6 +45,8 @@ pub struct ListenerConfig {
     pub max_connections: usize,
     /// The limit of open files of the process. The ports get only a part of it.
     pub max_open_files: Option<u64>,
+    /// The memory limit of the process. The connections get only a part of it.
+    pub memory_limit_bytes: Option<u64>,
     /// Timeout for the header of a request after its first byte, for the first byte of a connection, and for a TLS
     /// handshake.
     pub header_read: Duration,
@@ -95,6 +99,7 @@ impl Default for ListenerConfig {
             grpc_tls: None,
             max_connections: 25_000,
             max_open_files: None,
+            memory_limit_bytes: None,
             header_read: Duration::from_secs(10),
             body_idle: Duration::from_secs(30),
             write_timeout: Duration::from_secs(30),
@@ -102,23 +107,6 @@ impl Default for ListenerConfig {
             max_age: None,
             drain: Duration::from_secs(30),
         }
-    }
-}
-
-/// The files that are kept for the log, the bucket and calls of other members, but at most half of all.
-const RESERVED_FILES: u64 = 2048;
-/// The weights by which the ports share the other files.
-const PUBLIC_WEIGHT: u64 = 8;
-const OTHER_WEIGHT: u64 = 2;
-const ADMIN_WEIGHT: u64 = 1;
-
-impl ListenerConfig {
-    fn max_connections_of(&self, weight: u64) -> usize {
-        let Some(files) = self.max_open_files else { return self.max_connections };
-        let other_ports = (self.grpc.iter().len() + self.extra.len()) as u64;
-        let all_weights = PUBLIC_WEIGHT + other_ports * OTHER_WEIGHT + self.admin.map_or(0, |_| ADMIN_WEIGHT);
-        let share = (files - RESERVED_FILES.min(files / 2)) / all_weights * weight;
-        self.max_connections.min(usize::try_from(share).unwrap_or(usize::MAX))
     }
 }
 
@@ -139,9 +127,24 @@ pub struct OpenConnections {
     /// Connections of all ports but the gRPC port.
     http: Arc<AtomicUsize>,
     grpc: Arc<AtomicUsize>,
+    /// The slots of each port, in the order of the fields of [`Listeners`].
+    ports: Vec<(PortKind, Arc<ConnectionSlots>)>,
+}
+
+/// The limit of a port, and how often it was reached since the last report.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct PortReport {
+    pub port: &'static str,
+    pub max_connections: usize,
+    pub refused_requests: u64,
+    pub waited_connections: u64,
 }
 
 impl OpenConnections {
+    pub fn take_reports(&self) -> Vec<PortReport> {
+        self.ports.iter().map(|(kind, slots)| slots.take_report(kind.as_str())).collect()
+    }
+
     pub fn http(&self) -> usize {
         self.http.load(Ordering::Relaxed)
     }
@@ -199,7 +202,13 @@ impl Listeners {
             }
             bound => bound.map(|(listener, _)| listener).transpose()?,
         };
-        Ok(Listeners { http, grpc, extra, admin, config: Arc::new(config), open: OpenConnections::default() })
+        let mut kinds = vec![PortKind::Http];
+        kinds.extend(grpc.iter().map(|_| PortKind::Grpc));
+        kinds.extend(extra.iter().map(|_| PortKind::Otlp));
+        kinds.extend(admin.iter().map(|_| PortKind::Admin));
+        let ports = kinds.into_iter().map(|kind| (kind, ConnectionSlots::new(config.limits_of(kind)))).collect();
+        let open = OpenConnections { ports, ..OpenConnections::default() };
+        Ok(Listeners { http, grpc, extra, admin, config: Arc::new(config), open })
     }
 
     /// Returns the bound address of the public port.
@@ -238,25 +247,21 @@ impl Listeners {
         let abort = CancellationToken::new();
         let open = self.open;
         let ListenerConfig { http_tls, grpc_tls, max_age, .. } = &*self.config;
-        let port = |service, tls: &Option<_>, max_age, weight| Port {
-            service,
-            tls: tls.clone(),
-            max_age,
-            config: self.config.clone(),
-            slots: ConnectionSlots::new(self.config.max_connections_of(weight)),
-            log_limit: LogLimit::default(),
-        };
-        let mut ports = vec![(self.http, port(services.http, http_tls, *max_age, PUBLIC_WEIGHT), &open.http)];
-        ports.extend(
-            self.grpc.map(|listener| (listener, port(services.grpc, grpc_tls, None, OTHER_WEIGHT), &open.grpc)),
-        );
-        for listener in self.extra {
-            ports.push((listener, port(services.extra.clone(), http_tls, *max_age, OTHER_WEIGHT), &open.http));
-        }
-        ports
-            .extend(self.admin.map(|listener| (listener, port(services.admin, &None, None, ADMIN_WEIGHT), &open.http)));
-        let accepting = ports.into_iter().map(|(listener, port, open)| {
-            let port = Arc::new(port);
+        let listeners = [self.http].into_iter().chain(self.grpc).chain(self.extra).chain(self.admin);
+        let accepting = listeners.zip(&open.ports).map(|(listener, (kind, slots))| {
+            let (service, tls, max_age, open) = match kind {
+                PortKind::Http => (&services.http, http_tls, *max_age, &open.http),
+                PortKind::Grpc => (&services.grpc, grpc_tls, None, &open.grpc),
+                PortKind::Otlp => (&services.extra, http_tls, *max_age, &open.http),
+                PortKind::Admin => (&services.admin, &None, None, &open.http),
+            };
+            let port = Arc::new(Port {
+                service: service.clone(),
+                tls: tls.clone(),
+                max_age,
+                config: self.config.clone(),
+                slots: slots.clone(),
+                });
             let connections = connections.clone();
             let open = open.clone();
             let stop = stop.clone();
@@ -267,6 +272,7 @@ impl Listeners {
                 stop.run_until_cancelled(Periodic::pausing(ACCEPT_PAUSE).run(round)).await;
             })
         });
+        let accepting = Vec::from_iter(accepting);
         futures::future::join_all(accepting).await;
         connections.close();
         let drained = tokio::time::timeout(self.config.drain, connections.wait()).await;

@@ -23,9 +23,6 @@ const HEAD_BYTES_PER_SERIES: usize = 2 << 10;
 const ADVICE_STEP_BYTES: usize = 256 << 20;
 /// Memory of a compaction as a multiple of `compactor.max_memory_bytes`, which does not include encoders and decoders.
 const COMPACTION_FACTOR: usize = 2;
-/// Maximum size of one request body as a multiple of the budget for all bodies. A body may exceed the budget while no
-/// other body is received.
-const MAX_BODY_FACTOR: usize = 2;
 /// Minimum memory of a query. If there is not enough, the number of concurrent queries is reduced.
 const MIN_QUERY_BYTES: usize = 16 << 20;
 
@@ -142,7 +139,7 @@ fn configured(Config { distributor, ingester, querier, compactor, .. }: &Config)
 
 fn lower_limits(config: &mut Config, limit_bytes: usize, used: &[MemoryUse]) -> MemorySplit {
     let configured = configured(config);
-    let Config { distributor, ingester, querier, compactor, limits, .. } = config;
+    let Config { distributor, ingester, querier, compactor, .. } = config;
     let jobs = compactor.compaction_concurrency.max(1);
     let mut parts = configured.within(limit_bytes, used);
     distributor.max_inflight_bytes = parts.bodies;
@@ -150,11 +147,6 @@ fn lower_limits(config: &mut Config, limit_bytes: usize, used: &[MemoryUse]) -> 
     ingester.max_head_bytes = ingester.max_head_bytes.min(max_head_bytes(parts.heads));
     // The queue of the log contains request bodies, which this budget already counts.
     ingester.wal_queue_bytes = ingester.wal_queue_bytes.min(parts.bodies);
-    let max_body_mb = (parts.bodies * MAX_BODY_FACTOR) as f64 / f64::from(1 << 20);
-    let body_limit = &mut limits.ingestion_body_limit_mb;
-    if parts.bodies < configured.bodies && (*body_limit <= 0.0 || max_body_mb < *body_limit) {
-        *body_limit = max_body_mb;
-    }
     if parts.queries < configured.queries {
         // `max_query_bytes` limits only the results. The other half of the memory is for reading data.
         let results = parts.queries / 2;

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use flamestore_config::sections::AdminMode;
 use flamestore_config::{Config, Role};
+use flamestore_memory::Limit;
 use flamestore_model::Fault;
 
 use crate::listeners::{AdminPort, ExtraPort, ListenerConfig};
@@ -31,11 +32,6 @@ pub(crate) fn config(config: &Config, trust: &Trust) -> Result<ListenerConfig, F
         admin: admin(config)?,
         http_tls: trust.http.clone(),
         grpc_tls: trust.grpc.clone(),
-        max_connections: match server.http_listen_conn_limit {
-            0 => ListenerConfig::default().max_connections,
-            n => usize::try_from(n).unwrap_or(usize::MAX),
-        },
-        max_open_files: crate::system::open_file_limit(),
         header_read: match server.http_read_header_timeout {
             Duration::ZERO => ListenerConfig::default().header_read,
             timeout => timeout,
@@ -45,7 +41,21 @@ pub(crate) fn config(config: &Config, trust: &Trust) -> Result<ListenerConfig, F
         keep_alive: server.http_idle_timeout,
         max_age: server.max_connection_age,
         drain: server.graceful_shutdown_timeout,
+        ..limits(config)
     })
+}
+
+/// Returns the default ports with the limits of this process for connections.
+pub(crate) fn limits(config: &Config) -> ListenerConfig {
+    ListenerConfig {
+        max_connections: match config.server.http_listen_conn_limit {
+            0 => ListenerConfig::default().max_connections,
+            n => usize::try_from(n).unwrap_or(usize::MAX),
+        },
+        max_open_files: crate::system::open_file_limit(),
+        memory_limit_bytes: Limit::find(config.memory_limit).bytes,
+        ..ListenerConfig::default()
+    }
 }
 
 fn admin(config: &Config) -> Result<Option<AdminPort>, Fault> {

@@ -10,7 +10,7 @@ use flamestore_config::{Config, Role};
 use flamestore_model::Fault;
 use flamestore_remote::StoreServer;
 use flamestore_rpc::{
-    Access, BodyBudget, DeclaredRoute, Gate, Guard, HttpRoutes, OwnOrigins, ProcessService, Router, Tenancy,
+    Access, BodyBudget, BodyLimits, DeclaredRoute, Gate, Guard, HttpRoutes, OwnOrigins, ProcessService, Router, Tenancy,
 };
 use serde_json::{Value, json};
 
@@ -20,7 +20,11 @@ use crate::metrics::RequestMetrics;
 use crate::own_url::own_url;
 use crate::pages::Pages;
 use crate::role::{Component, Endpoints};
-use crate::{confinement, ring_pages, session, targets};
+use crate::{confinement, ports, ring_pages, session, targets};
+
+/// The largest body is the memory for decoding one request divided by this number. A body is held as it was received, and again
+/// as it is sent to an ingester.
+const BODY_SHARE: usize = 8;
 
 /// Creates the service of each port.
 pub(crate) fn build(
@@ -61,8 +65,13 @@ pub(crate) fn build(
         component.routes(&mut public, &mut otlp)?;
     }
 
-    let bodies = memory.budget.part("bodies", memory.parts.bodies);
-    let bodies = BodyBudget::within(&bodies, config.distributor.max_inflight_bytes, config.distributor.push_timeout);
+    let body_limits = BodyLimits {
+        shared_bytes: memory.parts.bodies,
+        max_body_bytes: decode_budget.max_request_bytes() / BODY_SHARE,
+        max_requests: ports::limits(config).max_public_connections(),
+        max_wait: config.distributor.push_timeout,
+    };
+    let bodies = BodyBudget::new(&memory.budget, body_limits);
     let guard = Guard {
         confines_routes: confinement::confines_routes(config),
         confines_members: confinement::confines_cluster(config),

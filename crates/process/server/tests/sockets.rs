@@ -61,6 +61,7 @@ async fn start(change: impl FnOnce(&mut ListenerConfig)) -> Server {
         Access::Any,
         async || vec![7; LARGE],
     );
+    let plain = plain.get("/close", Access::Any, async || [("connection", "close")]);
     let rpc = RpcRoutes::of(served!(PusherServiceServer::new(pusher)), Access::Write);
     let router = Router::new(rpc).plain(plain).build().unwrap();
     let listeners = Listeners::bind(config).await.unwrap();
@@ -365,6 +366,8 @@ async fn busy_connections_leave_room_for_probes_and_for_a_refusal() {
     assert!(refusal.starts_with("HTTP/1.1 503") && refusal.contains("x-flamestore-error: overloaded"), "{refusal}");
     let (ready, _) = exchange(server.http, b"GET /ready HTTP/1.1\r\nHost: x\r\n\r\n").await;
     assert!(ready.starts_with("HTTP/1.1 200"), "{ready}");
+    let report = server.open.take_reports()[0];
+    assert_eq!((report.port, report.max_connections, report.refused_requests), ("http", 24, 1));
     server.respond.cancel();
     for stream in &mut busy {
         assert!(read_response(stream).await.starts_with("HTTP/1.1 200"));
@@ -424,4 +427,22 @@ async fn old_http_2_connections_are_replaced_and_their_calls_finish() {
     tokio::time::timeout(Duration::from_secs(60), moving).await.expect("a second connection");
     server.respond.cancel();
     waiting.await.unwrap().unwrap();
+}
+
+#[tokio::test]
+async fn a_response_that_ends_its_connection_does_so_over_http_2() {
+    const GOAWAY: u8 = 7;
+    let server = start(|config| config.keep_alive = Duration::from_secs(3600)).await;
+    let mut stream = TcpStream::connect(server.http).await.unwrap();
+    // The preface, empty settings, and the headers of `GET http://x/close` on stream 1.
+    stream.write_all(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0").await.unwrap();
+    stream.write_all(b"\0\0\x0d\x01\x05\0\0\0\x01\x82\x86\x01\x01x\x04\x06/close").await.unwrap();
+    let goaway = async {
+        let mut head = [0; 9];
+        while head[3] != GOAWAY {
+            stream.read_exact(&mut head).await.unwrap();
+            stream.read_exact(&mut vec![0; usize::from(u16::from_be_bytes([head[1], head[2]]))]).await.unwrap();
+        }
+    };
+    tokio::time::timeout(Duration::from_secs(60), goaway).await.expect("a GOAWAY");
 }

@@ -136,7 +136,8 @@ impl Preparer<'_> {
             is_imported,
             received_nanos: reception.nanos,
         };
-        let division = Division::of(&profile, limits);
+        let max_divided_bytes = self.request_budget.room_bytes() / DECODED;
+        let division = Division::of(&profile, limits).filter(|division| division.bytes <= max_divided_bytes);
         left_out.undivided = u64::from(division.is_none() && is_long(&profile));
         let divided_bytes = division.as_ref().map(|division| division.bytes);
         let (mut parts, reservation) = match division {

@@ -88,7 +88,9 @@ impl Sender<'_> {
 fn is_too_large(failure: &Failure, format: Format) -> bool {
     let has = |ids: [FaultId; 2]| ids.iter().any(|id| failure.message.contains(id.as_str()));
     // A server stores the other profiles of a flight recording if it refuses one, so they must not be sent again.
+    let exceeds_memory = failure.message.contains(FaultId::TooLargeForMemory.as_str());
     has([FaultId::UnfoldsTooLarge, FaultId::BodyTooLarge])
+        || (exceeds_memory && !failure.message.contains("do not send them again"))
         || (format != Format::Jfr && has([FaultId::TooManySamples, FaultId::ProfileTooLarge]))
 }
 

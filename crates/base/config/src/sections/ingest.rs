@@ -16,11 +16,12 @@ section! {
         /// With multi-tenancy, all profiles of a tenant that sends at most this many bytes a second go to one ingester;
         /// 0 = each service is placed on its own.
         small_tenant_bytes: usize = "131072", ours("distributor.small_tenant_bytes", "distributor.small-tenant-bytes");
-        /// Maximum total size of the push bodies in progress, as received. Further pushes wait, then get 503.
+        /// Maximum total size of the request bodies in progress, as received. Further requests wait, then get 503. One
+        /// body at a time may exceed it.
         max_inflight_bytes: usize = "67108864",
             ours("distributor.max_inflight_bytes", "distributor.max-inflight-bytes");
         /// Memory budget for decompressing and decoding requests, in bytes. Further requests wait, then get 503. A
-        /// request larger than the budget is decoded alone.
+        /// larger request is decoded alone, if the memory limit allows it.
         max_decoding_bytes: usize = "268435456",
             ours("distributor.max_decoding_bytes", "distributor.max-decoding-bytes");
         /// Maximum large uploads decoded concurrently; 0 = the number of cores.

@@ -13,7 +13,7 @@ section! {
         http_listen_address: String = "", active("server.http_listen_address", "server.http-listen-address");
         /// Port of the public API and the UI: HTTP/1.1 and HTTP/2.
         http_listen_port: u16 = "4040", active("server.http_listen_port", "server.http-listen-port");
-        /// Maximum open connections per port. The limit of open files can lower it. 0 = 25000.
+        /// Maximum open connections per port. The memory limit and the limit of open files can lower it. 0 = 25000.
         http_listen_conn_limit: u64 = "0", active("server.http_listen_conn_limit", "server.http-conn-limit");
         /// Listen address of the gRPC port; empty = that of the HTTP port, or all interfaces in a cluster.
         grpc_listen_address: String = "", active("server.grpc_listen_address", "server.grpc-listen-address");

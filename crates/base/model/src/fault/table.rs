@@ -90,6 +90,8 @@ table! {
         "The body of a push exceeds the limit of the tenant.", "send smaller requests";
     UnfoldsTooLarge = "unfolds-too-large", TooLarge, Some(Discard::ProfileSizeLimit), ["limits.max_profile_size_bytes"],
         "An upload expands to more than 16 times the maximum profile size.", "send smaller requests";
+    TooLargeForMemory = "too-large-for-memory", TooLarge, Some(Discard::ProfileSizeLimit), ["memory_limit"],
+        "The memory of the process is too small to receive or to decode the request.", "send smaller requests";
     UploadNameIllegal = "upload-name-illegal", Invalid, Some(Discard::InvalidLabels), [],
         "The parameter name of /ingest does not have the form app.type{key=value}.", "write name=app.cpu{key=value}";
     OtlpMalformed = "otlp-malformed", Invalid, Some(Discard::MalformedProfile), [],

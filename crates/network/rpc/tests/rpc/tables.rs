@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use base64::Engine;
 use flamestore_proto::settings::v1::settings_service_server::SettingsServiceServer;
-use flamestore_rpc::{Access, BodyBudget, Router, RpcRoutes};
+use flamestore_rpc::{Access, BodyBudget, BodyLimits, Router, RpcRoutes};
 use http::Method;
 use prost::Message;
 
@@ -65,7 +65,10 @@ async fn every_kind_of_fault_is_converted_in_every_protocol() {
 #[tokio::test]
 async fn exhausted_memory_has_the_same_error_id_in_every_protocol() {
     let routes = RpcRoutes::of(SettingsServiceServer::new(Settings), Access::Edit);
-    let front = Router::new(routes).body_budget(BodyBudget::new(1, Duration::from_millis(5))).build().unwrap();
+    let max_wait = Duration::from_millis(5);
+    let limits = BodyLimits { shared_bytes: 1, max_body_bytes: 1 << 20, max_requests: 10, max_wait };
+    let budget = BodyBudget::new(&flamestore_memory::Budget::unlimited(), limits);
+    let front = Router::new(routes).body_budget(budget).build().unwrap();
     let field = [&[0x7a, 0xf4, 0x93, 0x04][..], &vec![b'x'; 0x109f4]].concat();
     let framed = [&[0][..], &(field.len() as u32).to_be_bytes(), &field].concat();
     let proto = ("content-type", "application/proto");

@@ -8,7 +8,6 @@ use std::time::Duration;
 
 use axum::body::Body;
 use axum::response::IntoResponse;
-use flamestore_model::{Fault, FaultId};
 use flamestore_rpc::{Connection, is_internal, plain_response};
 use http::header::{CONNECTION, EXPECT, HeaderValue};
 use http::{Request, Response};
@@ -23,8 +22,9 @@ use tokio_util::sync::CancellationToken;
 use tower::Service;
 
 use super::ListenerConfig;
+use super::limits::WIDE_WINDOW_BYTES;
 use super::slots::ActiveRequests;
-use super::timeouts::{HeaderTimeoutStream, MustClose, TimeoutBody};
+use super::timeouts::{Drain, HeaderTimeoutStream, MustClose, TimeoutBody};
 use super::write_timeout::WriteTimeoutStream;
 
 /// The HTTP/2 connection preface (RFC 9113 §3.4).
@@ -32,10 +32,11 @@ const PREFACE: &[u8; 24] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
 /// Maximum number of concurrent requests on one HTTP/2 connection.
 const MAX_STREAMS: u32 = 250;
-/// Flow-control windows of one HTTP/2 stream and of the whole connection.
-const STREAM_WINDOW_BYTES: u32 = 1 << 20;
-const CONNECTION_WINDOW_BYTES: u32 = 4 << 20;
-/// Size limit for the headers of one HTTP/2 request.
+/// The flow-control window of one stream of a wide HTTP/2 connection.
+const WIDE_STREAM_WINDOW_BYTES: u32 = 1 << 20;
+/// The window of the other HTTP/2 connections, and of their streams. It is the protocol's default.
+const NARROW_WINDOW_BYTES: u32 = 65_535;
+/// Size limit for the headers of one request.
 const MAX_HEADER_BYTES: u32 = 64 << 10;
 
 /// Serves a connection until it is closed. After `stop` it finishes the requests in progress and closes the connection.
@@ -61,33 +62,37 @@ where
     let (reader, writer) = tokio::io::split(stream);
     let stream = tokio::io::join(io::Cursor::new(start).chain(reader), writer);
     let body_idle = config.body_idle;
+    let stop = stop.child_token();
     let old_at = max_age.and_then(|age| Instant::now().checked_add(age));
     let answer = service_fn(|mut request: Request<Incoming>| {
         request.extensions_mut().insert(peer.clone());
         let active = requests.start();
         let requests = requests.clone();
+        let stop = stop.clone();
         let is_internal = is_internal(request.uri().path());
         let is_http2 = request.version() == http::Version::HTTP_2;
         let must_close = MustClose::default();
         // An unread body has to be discarded only on HTTP/1.1, where it blocks the next request. A client that waits
         // for `100 Continue` may never send its body.
         let blocks_next = request.version() < http::Version::HTTP_2 && !request.headers().contains_key(EXPECT);
-        let body_must_close = blocks_next.then(|| must_close.clone());
+        let drain = blocks_next.then(|| Drain { must_close: must_close.clone(), slots: requests.slots.clone() });
         let request = request.map(|body| {
             if body.is_end_stream() {
                 return Body::empty();
             }
-            Body::new(TimeoutBody::new(body, body_idle, body_must_close))
+            Body::new(TimeoutBody::new(body, body_idle, drain))
         });
-        let answer = match requests.slots.exceeded_limit() {
-            Some(limit) if !is_internal && !is_probe(request.uri().path()) => Err(too_many_connections(limit)),
-            _ => Ok(service.clone().call(request)),
-        };
+        let admitted = if is_internal || is_probe(request.uri().path()) { Ok(()) } else { requests.slots.admit() };
+        let answer = admitted.map(|()| service.clone().call(request));
         async move {
             let mut response = match answer {
                 Ok(answer) => answer.await,
                 Err(refusal) => Ok(plain_response(refusal).into_response()),
             };
+            // HTTP/2 has GOAWAY instead of this header.
+            if is_http2 && response.as_mut().is_ok_and(|response| response.headers_mut().remove(CONNECTION).is_some()) {
+                stop.cancel();
+            }
             // Closing an idle HTTP/1.1 connection would race with the next request, so a response announces the end.
             let is_old = old_at.is_some_and(|old_at| Instant::now() >= old_at);
             let should_end = !is_http2 && (is_old || requests.slots.is_crowded());
@@ -133,17 +138,25 @@ where
         Version::One => {
             let io = TokioIo::new(HeaderTimeoutStream::new(io, requests.clone(), config.header_read));
             let mut builder = http1::Builder::new();
-            builder.timer(TokioTimer::new()).header_read_timeout(config.keep_alive);
+            builder
+                .timer(TokioTimer::new())
+                .header_read_timeout(config.keep_alive)
+                .max_buf_size(MAX_HEADER_BYTES as usize);
             // `header_read_timeout` closes idle HTTP/1.1 connections, so no other idle check is needed.
             until_stopped!(builder.serve_connection(io, answer), pending(), pending())
         }
         Version::Two => {
+            let wide = requests.slots.try_widen();
+            let (stream_window, connection_window) = match wide {
+                Some(_) => (WIDE_STREAM_WINDOW_BYTES, WIDE_WINDOW_BYTES),
+                None => (NARROW_WINDOW_BYTES, NARROW_WINDOW_BYTES),
+            };
             let mut builder = http2::Builder::new(TokioExecutor::new());
             builder
                 .timer(TokioTimer::new())
                 .max_concurrent_streams(MAX_STREAMS)
-                .initial_stream_window_size(STREAM_WINDOW_BYTES)
-                .initial_connection_window_size(CONNECTION_WINDOW_BYTES)
+                .initial_stream_window_size(stream_window)
+                .initial_connection_window_size(connection_window)
                 .max_header_list_size(MAX_HEADER_BYTES)
                 .keep_alive_interval(config.keep_alive / 4)
                 .keep_alive_timeout(config.header_read);
@@ -164,14 +177,6 @@ where
 /// The path can have a prefix.
 fn is_probe(path: &str) -> bool {
     ["/ready", "/metrics", "/healthz", "/grpc.health.v1.Health/Check"].iter().any(|probe| path.ends_with(probe))
-}
-
-fn too_many_connections(limit: usize) -> Fault {
-    let message = format!(
-        "{limit} connections of this port have a request in progress: try again, or raise the hard limit of open files and \
-         server.http_listen_conn_limit"
-    );
-    Fault::of(FaultId::Overloaded, message)
 }
 
 enum Version {

@@ -1,16 +1,19 @@
-//! Limits the open connections of a port, so that clients can take neither the files of the log nor the way to `/ready`.
+//! Limits the open connections of a port, so that clients can take neither the memory, nor the files of the log, nor the way to `/ready`.
 //!
 //! The last tenth of the slots is kept in motion: a connection there ends with its response, and gets no work if all others
 //! are busy. If even that tenth is taken, idle connections are closed, but not those of established senders: that would race
 //! with their next push. They go only if slow requests hold that tenth.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::time::Duration;
 
-use flamestore_trust::LogLimit;
-use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, watch};
+use flamestore_model::{Fault, FaultId};
+use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, SemaphorePermit, watch};
 use tokio::time::{Instant, sleep, timeout};
+
+use super::PortReport;
+use super::limits::PortLimits;
 
 /// A new connection has this long to send its request.
 const MIN_IDLE: Duration = Duration::from_secs(1);
@@ -24,6 +27,12 @@ pub(crate) struct ConnectionSlots {
     free: Arc<Semaphore>,
     max: usize,
     spare: usize,
+    /// The limit that has set `max`.
+    set_by: &'static str,
+    /// The permits for wide HTTP/2 windows.
+    wide: Semaphore,
+    refused: AtomicU64,
+    waited: AtomicU64,
     /// The connections with a request in progress.
     busy: AtomicUsize,
     /// Idle connections wait for this, the oldest first.
@@ -32,39 +41,43 @@ pub(crate) struct ConnectionSlots {
     is_needed: Notify,
     /// A connection has waited for [`MAX_WAIT`], and none has found a free slot since.
     is_stalled: AtomicBool,
-    log_limit: LogLimit,
 }
 
 impl ConnectionSlots {
-    pub(crate) fn new(max: usize) -> Arc<Self> {
-        let max = max.clamp(1, Semaphore::MAX_PERMITS);
+    pub(crate) fn new(limits: PortLimits) -> Arc<Self> {
+        let max = limits.max_connections.clamp(1, Semaphore::MAX_PERMITS);
         let free = Arc::new(Semaphore::new(max));
         Arc::new(ConnectionSlots {
             free,
             max,
             spare: max / 10,
+            set_by: limits.set_by,
+            wide: Semaphore::new(limits.max_wide.min(max)),
+            refused: 0.into(),
+            waited: 0.into(),
             busy: 0.into(),
             is_wanted: Notify::new(),
             is_needed: Notify::new(),
             is_stalled: false.into(),
-            log_limit: LogLimit::default(),
         })
     }
 
     /// Closes idle connections until a slot is free.
     pub(crate) async fn acquire(&self) -> OwnedSemaphorePermit {
-        if self.is_crowded() && self.log_limit.allows() {
+        if self.is_crowded() {
             tracing::warn!(
                 limit = self.max,
                 busy = self.busy.load(Ordering::Relaxed),
-                "a port is near its limit of connections, so it closes them early and may refuse requests: raise the hard limit \
-                 of open files and server.http_listen_conn_limit, or add distributors"
+                "a port is near its limit of connections, so it closes them early and may refuse requests: raise {}, or add \
+                 distributors",
+                self.set_by
             );
         }
         if let Ok(permit) = self.free.clone().try_acquire_owned() {
             self.is_stalled.store(false, Ordering::Relaxed);
             return permit;
         }
+        self.waited.fetch_add(1, Ordering::Relaxed);
         let stalled_at = Instant::now() + MAX_WAIT;
         loop {
             self.is_wanted.notify_one();
@@ -85,10 +98,30 @@ impl ConnectionSlots {
         self.free.available_permits() < self.spare
     }
 
-    /// Returns the limit of busy connections if it is exceeded.
-    pub(crate) fn exceeded_limit(&self) -> Option<usize> {
+    /// Refuses a request if too many connections are busy.
+    pub(crate) fn admit(&self) -> Result<(), Fault> {
         let limit = self.max - self.spare;
-        (self.busy.load(Ordering::Relaxed) > limit).then_some(limit)
+        if self.busy.load(Ordering::Relaxed) <= limit {
+            return Ok(());
+        }
+        self.refused.fetch_add(1, Ordering::Relaxed);
+        let message =
+            format!("{limit} connections of this port have a request in progress: try again, or raise {}", self.set_by);
+        Err(Fault::of(FaultId::Overloaded, message))
+    }
+
+    /// Returns the permit for a wide HTTP/2 window, if one is free.
+    pub(crate) fn try_widen(&self) -> Option<SemaphorePermit<'_>> {
+        self.wide.try_acquire().ok()
+    }
+
+    pub(crate) fn take_report(&self, port: &'static str) -> PortReport {
+        PortReport {
+            port,
+            max_connections: self.max,
+            refused_requests: self.refused.swap(0, Ordering::Relaxed),
+            waited_connections: self.waited.swap(0, Ordering::Relaxed),
+        }
     }
 }
 

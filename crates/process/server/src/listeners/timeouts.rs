@@ -11,10 +11,14 @@ use std::time::Duration;
 use bytes::Bytes;
 use http_body::{Body, Frame, SizeHint};
 use hyper::body::Incoming;
-use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, ReadBuf};
 use tokio::time::{Instant, Sleep, sleep, sleep_until, timeout};
 
-use super::slots::ActiveRequests;
+use super::slots::{ActiveRequests, ConnectionSlots};
+
+/// hyper doubles the buffer of a connection whenever a read fills it, and keeps it while the connection is idle. No read of this
+/// size fills 16 KiB.
+const MAX_READ_BYTES: u64 = (16 << 10) - 1;
 
 /// An HTTP/1.1 connection that fails if the header of a request does not arrive in time.
 pub(crate) struct HeaderTimeoutStream<T> {
@@ -35,7 +39,7 @@ impl<T> HeaderTimeoutStream<T> {
 impl<T: AsyncRead + Unpin> AsyncRead for HeaderTimeoutStream<T> {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         let before = buf.filled().len();
-        let read = Pin::new(&mut self.stream).poll_read(cx, buf);
+        let read = Pin::new(&mut (&mut self.stream).take(MAX_READ_BYTES)).poll_read(cx, buf);
         if self.requests.is_active() {
             (self.deadline, self.timer) = (None, None);
             return read;
@@ -85,6 +89,9 @@ const MAX_REUSE_BYTES: u64 = 1 << 20;
 const MAX_DRAINED_BYTES: usize = 512 << 20;
 const MAX_DRAIN_PAUSE: Duration = Duration::from_secs(5);
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(30);
+/// The same on a crowded port, where other senders wait for the slot of the connection.
+const CROWDED_DRAIN_PAUSE: Duration = Duration::from_millis(50);
+const CROWDED_DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A request body that fails with `TimedOut` if no data arrives for a while. If a handler drops it before its end on
 /// HTTP/1.1, the rest is read and discarded, so that the client gets the response and can reuse the connection.
@@ -94,7 +101,13 @@ pub(crate) struct TimeoutBody {
     max_idle: Duration,
     timer: Option<Pin<Box<Sleep>>>,
     /// Only for HTTP/1.1, where the next request cannot be read before the end of this body.
-    must_close: Option<MustClose>,
+    drain: Option<Drain>,
+}
+
+/// What discarding an unread body needs.
+pub(crate) struct Drain {
+    pub(crate) must_close: MustClose,
+    pub(crate) slots: Arc<ConnectionSlots>,
 }
 
 /// Set if the connection must be closed after the response, because much of the body is unread.
@@ -108,14 +121,14 @@ impl MustClose {
 }
 
 impl TimeoutBody {
-    pub(crate) fn new(body: Incoming, max_idle: Duration, must_close: Option<MustClose>) -> Self {
-        TimeoutBody { body: Some(body), max_idle, timer: None, must_close }
+    pub(crate) fn new(body: Incoming, max_idle: Duration, drain: Option<Drain>) -> Self {
+        TimeoutBody { body: Some(body), max_idle, timer: None, drain }
     }
 }
 
 impl Drop for TimeoutBody {
     fn drop(&mut self) {
-        let (Some(body), Some(must_close)) = (self.body.take(), &self.must_close) else { return };
+        let (Some(body), Some(Drain { must_close, slots })) = (self.body.take(), &self.drain) else { return };
         if body.is_end_stream() {
             return;
         }
@@ -124,17 +137,21 @@ impl Drop for TimeoutBody {
             must_close.0.store(true, Ordering::Relaxed);
         }
         if let Ok(runtime) = runtime {
-            runtime.spawn(timeout(DRAIN_TIMEOUT, drain(body)));
+            let (max_time, max_pause) = match slots.is_crowded() {
+                true => (CROWDED_DRAIN_TIMEOUT, CROWDED_DRAIN_PAUSE),
+                false => (DRAIN_TIMEOUT, MAX_DRAIN_PAUSE),
+            };
+            runtime.spawn(timeout(max_time, drain(body, max_pause)));
         }
     }
 }
 
 /// Reads and discards the body. Many clients read the response only after they have sent all of it. Beyond the limits the
 /// body is dropped, which closes the connection.
-async fn drain(mut body: Incoming) {
+async fn drain(mut body: Incoming, max_pause: Duration) {
     let mut drained = 0;
     while drained <= MAX_DRAINED_BYTES
-        && let Ok(Some(Ok(frame))) = timeout(MAX_DRAIN_PAUSE, poll_fn(|cx| Pin::new(&mut body).poll_frame(cx))).await
+        && let Ok(Some(Ok(frame))) = timeout(max_pause, poll_fn(|cx| Pin::new(&mut body).poll_frame(cx))).await
     {
         drained += frame.data_ref().map_or(0, Bytes::len);
     }
