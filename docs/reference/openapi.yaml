@@ -522,9 +522,9 @@ paths:
       tags: [ui]
       summary: Start or continue the load of the demo
       description: |
-        If the tenant has a demo, this returns it. The web UI then pushes the profiles that are missing, with the id as the label `flamestore_demo`.
+        If the tenant has a demo, this returns it, unless that is unfinished and ended 40 minutes or more before `until`. The web UI then pushes the profiles that are missing, with the id as the label `flamestore_demo`.
       parameters:
-        - { name: until, in: query, required: true, description: The end of a new demo in Unix milliseconds., schema: { type: integer }, example: 1700000000000 }
+        - { name: until, in: query, required: true, description: The end of a new demo in Unix milliseconds. A future time counts as now., schema: { type: integer }, example: 1700000000000 }
       responses:
         "200": { $ref: "#/components/responses/Demo" }
         default: { $ref: "#/components/responses/Error" }
@@ -2052,6 +2052,7 @@ components:
         heartbeat_ms: { type: integer, format: int64 }
         clock_skew_ms: { type: integer, format: int64 }
         withdrawn: { type: boolean, description: "It is cut off, cannot call other members, or has a wrong certificate or clock." }
+        lacks_bucket: { type: boolean, description: Its requests to the bucket fail or get no response. }
         copied_lsn: { type: [integer, "null"], description: The last record of an idle ingester whose WAL archive has its whole log. }
         share: { type: [number, "null"] }
     # The next schemas are generated from the types of crates/query/report by its test `schemas`.
@@ -2190,7 +2191,7 @@ components:
       description: "Shares and changes are fractions: 0.2 means 20 %. A *cost* is the [rate or gauge](quantities.md) of one running instance, so the number of pods, the length of the ranges and missing data do not change it. [Idle time](quantities.md#instances-and-gaps) counts as zero."
       required: [profileType, unit, quantity, left, right, change, noise, common, concurrent, verdict, warnings, functions, matched, rows]
       properties:
-        benchmarkAdvice: { type: string, description: "How to fix the iterations, if the stacks are those of a benchmark tool that runs for a fixed time by default." }
+        benchmarkAdvice: { type: string, description: "How to fix the iterations, if the sides are [runs that may have a fixed time](findings.md#runs). The rows then show only where that time went, and not whether an iteration is slower." }
         breakdown: { $ref: "#/components/schemas/Breakdown", description: "The amounts that add up. They are absent if a side is empty." }
         change: { type: [number, "null"], description: "The relative change of the cost. It is `null` if a side is empty." }
         common: { type: number, description: "The relative change that all functions share, as load causes it. It is 0 if it is within noise, or if most of the work did not move together." }
@@ -2200,7 +2201,6 @@ components:
         left: { $ref: "#/components/schemas/SideSummary" }
         matched: { type: integer, format: int64, description: "The number of rows before `limit`." }
         noise: { type: number, description: "A `change` up to this size is noise." }
-        otherReading: { $ref: "#/components/schemas/OtherReading", description: "A second explanation of two runs, which fits as well as `common` and `rows`. It comes with the warning `two-readings`." }
         profileType: { type: string }
         quantity: { type: string, enum: [rate, level], description: "`rate` is the unit per second, and `level` is a gauge." }
         requests: { $ref: "#/components/schemas/TrafficChange", description: "Present if [counts of requests](findings.md#counts-of-requests) cover both sides." }
@@ -2235,12 +2235,12 @@ components:
         noise: { type: number, description: "A `change` up to this size is noise." }
         related: { type: [string, "null"], description: "The old name of a renamed cause, the other name or place of a moved function, or the cause that a function follows." }
         self: { $ref: "#/components/schemas/Amounts", description: "The stacks that end in the function." }
-        source: { $ref: "#/components/schemas/SourcePosition", description: "The line that has most of the growth of the first row, if its own function has no name." }
+        source: { $ref: "#/components/schemas/SourcePosition", description: "The line that has most of the growth of the first row, if the sides are runs or its own function has no name." }
         total: { $ref: "#/components/schemas/Amounts", description: "The stacks that contain the function. Recursion counts once." }
     ComparisonWarning:
       type: string
-      enum: [left-incomplete, right-incomplete, unequal-sides, truncated, warming-up, unsampled, two-readings, unused-requests, unknown]
-      description: "`left-incomplete`: The coverage of the left side is below 90 %. `right-incomplete`: The coverage of the right side is below 90 %. `unequal-sides`: The profiled times differ by more than 5 %, so sums mislead. `truncated`: Some frames [did not fit into memory](findings.md#limits-of-comparisons) and count as their callers. `warming-up`: The right side is shorter than 30 minutes and has more JIT compilation, which is then no cause. `unsampled`: A growth is no cause, because it is time [without a stack](recording.md#frames-in-brackets), or may have come from the start-up. `two-readings`: The runs also fit `otherReading`, so it is undecided which functions have changed. `unused-requests`: The service has counts of requests, but they do not cover both sides, or lack a label that tells them apart. `unknown`: A warning of a later version."
+      enum: [left-incomplete, right-incomplete, unequal-sides, truncated, warming-up, unsampled, unused-requests, unknown]
+      description: "`left-incomplete`: The coverage of the left side is below 90 %. `right-incomplete`: The coverage of the right side is below 90 %. `unequal-sides`: The profiled times differ by more than 5 %, so sums mislead. `truncated`: Some frames [did not fit into memory](findings.md#limits-of-comparisons) and count as their callers. `warming-up`: The right side is shorter than 30 minutes and has more JIT compilation, which is then no cause. `unsampled`: A growth is no cause, because it is time [without a stack](recording.md#frames-in-brackets), or may have come from the start-up. `unused-requests`: The service has counts of requests, but they do not cover both sides, or lack a label that tells them apart. `unknown`: A warning of a later version."
     Conclusion:
       type: string
       enum: [unchanged, grew-alike, shrank-alike, changed, no-data]
@@ -2485,13 +2485,6 @@ components:
         library: { type: string }
         name: { type: string }
         total: { type: integer, format: int64, description: "The sum of the stacks with this name and origin." }
-    OtherReading:
-      type: object
-      description: "An explanation of [two runs](findings.md#runs)."
-      required: [common, rows]
-      properties:
-        common: { type: number, description: "The relative change of the work that it takes as unchanged." }
-        rows: { type: array, items: { $ref: "#/components/schemas/ComparisonRow" }, description: "Its `slower` and `faster` functions. `limit`, `search` and `functions` do not apply." }
     Price:
       type: object
       description: "The [price](../using/advice.md#prices) of one core or one byte."

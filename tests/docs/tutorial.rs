@@ -26,7 +26,7 @@ static MEASUREMENT: LazyLock<Regex> =
     LazyLock::new(|| Regex::new(r"[+-]?\d+\.\d+(%|pp)|[\d.]+ (s|ms|µs|ns)\b|\d+ functions").expect("a valid pattern"));
 /// The ends of verdicts that depend on the speed of the machine or on single samples.
 static ASIDE: LazyLock<Regex> = LazyLock::new(|| {
-    Regex::new(r" \(\+[\d.]+%.*|; (most grew|cost per|runs this short).*|  \(new\)$").expect("a valid pattern")
+    Regex::new(r" \([\d.]+ m?s →.*|; (single runs|others save).*|  \(new\)$").expect("a valid pattern")
 });
 static SHARE: LazyLock<Regex> = LazyLock::new(|| Regex::new(r"[ (](\d+\.\d+)%").expect("a valid pattern"));
 

@@ -193,7 +193,7 @@ fn tables_have_labels_and_json_has_bare_names() {
 fn two_files_are_the_whole_gate_of_a_build() {
     let desk = Desk::new();
     let gate = |after| desk.run(&["diff", "before.pb.gz", after, "--fail-if", "regression>5%", "--file", "report.md"]);
-    gate("after.pb.gz").failed(1, "FAIL regression>5%: main.price (+60.00%)");
+    gate("after.pb.gz").failed(1, "FAIL regression>5%: main.price (3.00 s → 9.00 s); whole run +60.0%");
     let report = desk.read("report.md");
     assert!(report.starts_with("<!-- flamectl diff -->\n### CPU time: 1 function slower"), "{report}");
     assert!(report.contains("whole run +60.0%: 10.0 s → 16.0 s (noise ±"), "{report}");
@@ -201,6 +201,10 @@ fn two_files_are_the_whole_gate_of_a_build() {
     assert_eq!(gate("before.pb.gz").code, Some(0));
     desk.write("other.folded", b"serve;render 900\n");
     gate("other.folded").failed(9, "almost no function in common");
+    let to_summary = desk.run(&["diff", "before.pb.gz", "after.pb.gz", "--fail-if", "regression>5%", "-o", "markdown"]);
+    to_summary.failed(1, "FAIL regression>5%: main.price");
+    let summary = String::from_utf8(to_summary.out).unwrap();
+    assert!(["load", "requests_from", "instance"].iter().all(|word| !summary.contains(word)), "{summary}");
 }
 
 #[test]
@@ -212,7 +216,60 @@ fn a_long_run_that_is_slower_fails_the_build_also_if_the_machine_was_faster() {
 }
 
 #[test]
-fn two_readings_of_a_benchmark_of_fixed_time_leave_the_gate_undecided() {
+fn a_run_that_costs_less_passes_and_one_that_costs_clearly_more_fails() {
+    let desk = Desk::new();
+    let gate = |after| desk.run(&["diff", "before.pb.gz", after, "--fail-if", "regression>5%"]);
+    desk.write("new-code.pb.gz", &run_with(&[("main.parse", 2), ("main.pack", 2), ("main.bill", 1)]));
+    assert!(gate("new-code.pb.gz").text().contains("ok   regression>5%: whole run -50.0%"));
+    desk.write("twice.pb.gz", &run_with(&[("main.price", 6), ("main.ship", 8), ("main.pack", 4), ("main.bill", 2)]));
+    gate("twice.pb.gz").failed(1, "whole run +100.0%");
+    let of_service = desk.run(&["diff", "before.pb.gz", "twice.pb.gz", "--fail-if", "regression>5%", "--rates"]);
+    assert!(of_service.text().contains("cores"), "{of_service:?}");
+}
+
+#[test]
+fn the_note_of_a_recording_tells_how_to_compare_it() {
+    let desk = Desk::new();
+    // The string of the note is enough, without the field that makes it a comment.
+    let write = |name: &str, price_seconds: i64, note: &str| {
+        let text = format!("flamectl record: {note}");
+        let field = [6 << 3 | 2, u8::try_from(text.len()).unwrap()];
+        desk.write(name, &[&run_of(price_seconds)[..], &field, text.as_bytes()].concat());
+    };
+    let gate = |before: &str, after: &str| {
+        write("a.pb", 3, before);
+        write("b.pb", 9, after);
+        desk.run(&["diff", "a.pb", "b.pb", "--fail-if", "regression>5%"])
+    };
+    let timed = |nanos: u32| format!(r#"{{"kind":"fixed-time","iterationNanos":{{"BenchmarkCart":{nanos}}}}}"#);
+    gate(&timed(100), &timed(150)).failed(1, "BenchmarkCart +50.0% for an iteration");
+    assert_eq!(gate(&timed(100), &timed(40)).code, Some(0));
+    let counted = |iterations: u32| format!(r#"{{"kind":"fixed-work","iterations":{iterations}}}"#);
+    gate(&counted(100), &counted(100)).failed(1, "whole run +60.0%");
+    assert!(gate(&counted(100), &counted(200)).text().contains("regression>5%: cost of each -20.0%"));
+    let service = gate(r#"{"kind":"service"}"#, r#"{"kind":"service"}"#);
+    assert!(String::from_utf8_lossy(&service.out).contains("cores"), "{service:?}");
+}
+
+#[test]
+fn tables_hide_rows_below_one_percent_by_default() {
+    let desk = Desk::new();
+    desk.write("run.folded", b"main;price 995\nmain;tiny 5\n");
+    let has_tiny = |more: &[&str]| desk.run(&[&["query", "run.folded"], more].concat()).text().contains("tiny");
+    assert!(!has_tiny(&[]) && has_tiny(&["--limit=0"]));
+    assert!(!has_tiny(&["-otree"]) && has_tiny(&["-otree", "--max-nodes=9"]));
+}
+
+#[test]
+fn a_port_that_is_taken_ends_open() {
+    let taken = TcpListener::bind("127.0.0.1:0").unwrap();
+    let port = taken.local_addr().unwrap().port().to_string();
+    let ran = Desk::new().run(&["open", "after.pb.gz", "--no-browser", "--port", &port]);
+    assert!(ran.code != Some(0) && ran.err.contains(&port), "{ran:?}");
+}
+
+#[test]
+fn a_foreign_file_of_a_benchmark_is_undecided_unless_its_work_is_said_to_be_fixed() {
     let desk = Desk::new();
     let benchmark = |price: u32, ship: u32| {
         format!(
@@ -222,16 +279,15 @@ fn two_readings_of_a_benchmark_of_fixed_time_leave_the_gate_undecided() {
     desk.write("base.folded", benchmark(400, 400).as_bytes());
     desk.write("fixed-time.folded", benchmark(600, 200).as_bytes());
     desk.write("fixed-work.folded", benchmark(1200, 400).as_bytes());
-    let gate = |before, after, condition| desk.run(&["diff", before, after, "--fail-if", condition, "--file", "out"]);
+    let gate = |before, after, more: &[&str]| {
+        desk.run(&[&["diff", before, after, "--fail-if", "regression>5%", "--file", "out"], more].concat())
+    };
 
-    gate("base.folded", "fixed-time.folded", "regression>5%").failed(9, "two readings");
-    let report = desk.read("out");
-    assert!(report.contains("-benchtime=1000x"), "{report}");
-    assert!(report.contains("shop.price is slower (+100.0%)") && report.contains("shop.ship is faster"), "{report}");
-    assert_eq!(gate("base.folded", "fixed-time.folded", "regression>150%").code, Some(0), "both readings agree");
-
-    gate("base.folded", "fixed-work.folded", "regression>5%").failed(1, "shop.price (+100.00%)");
-    assert_eq!(gate("fixed-work.folded", "base.folded", "regression>5%").code, Some(0));
+    gate("base.folded", "fixed-time.folded", &[]).failed(9, "--same-work");
+    assert!(desk.read("out").contains("-benchtime=1000x"));
+    gate("base.folded", "fixed-work.folded", &[]).failed(9, "fixed time");
+    gate("base.folded", "fixed-work.folded", &["--same-work"]).failed(1, "shop.price (4.00 s → 12.0 s)");
+    assert_eq!(gate("fixed-work.folded", "base.folded", &["--same-work"]).code, Some(0));
 }
 
 #[test]
@@ -272,19 +328,14 @@ fn stated_iterations_decide_a_benchmark_of_fixed_time() {
         let ran = desk.run(&[&["diff", left, right, "--fail-if", "regression>5%"], more].concat());
         (ran.code, String::from_utf8(ran.out).unwrap())
     };
-    assert_eq!(gate(["old.pb.gz", "new.pb.gz"], &[]).0, Some(9));
     let (code, text) = gate(["old.pb.gz", "new.pb.gz"], &["--requests", "6000,3000"]);
     assert!(code == Some(1) && text.contains("requests -50 %; cost of each +100 %\n"), "{text}");
-    assert!(text.contains("FAIL regression>5%: main.price (+100.00% at equal load)"), "{text}");
+    assert!(text.contains("FAIL regression>5%: main.price (6.00 s → 9.00 s); cost of each +100.0%"), "{text}");
     assert_eq!(gate(["new.pb.gz", "old.pb.gz"], &["--requests", "3000,6000"]).0, Some(0));
     // The same profiles, if `ship` has become faster.
     assert_eq!(gate(["old.pb.gz", "new.pb.gz"], &["--requests", "6000,9000"]).0, Some(0));
     let (code, text) = gate(["old.pb.gz", "./old.pb.gz"], &["--requests", "6000,3000"]);
-    assert!(code == Some(1) && text.contains("FAIL regression>5%: main.main (+100.00%"), "{text}");
-    desk.write("long.pb.gz", &run_with(&[("main.setUp", 10), ("main.ship", 20), ("main.pack", 20)]));
-    desk.write("short.pb.gz", &run_with(&[("main.setUp", 10), ("main.ship", 10), ("main.pack", 10)]));
-    let (code, text) = gate(["long.pb.gz", "short.pb.gz"], &["--requests", "2000,1000"]);
-    assert!(code == Some(9) && text.contains("as a set-up does"), "{text}");
+    assert!(code == Some(1) && text.contains("cost of each +100.0%"), "{text}");
 
     // Folded files have no time, so they overlap in a server.
     let server = Server::start(&[]);

@@ -27,7 +27,7 @@ fn a_slower_canary_beside_nine_pods_fails_the_build() {
 
     let ran = diff(&fleet, "2", "regression>5%");
     let table = words(&ran);
-    assert_eq!((ran.code, ran.err.as_str()), (Some(1), ""), "{table}");
+    assert_eq!((ran.code, ran.err.trim()), (Some(1), "FAIL regression>5%: cause (+20.00%)"), "{table}");
     assert!(
         table.contains("1.00 cores per instance, 9 instances")
             && table.contains("1.20 cores per instance, 1 instance,"),

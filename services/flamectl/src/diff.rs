@@ -1,5 +1,6 @@
 //! `flamectl diff`: compares the functions of two selections. Conditions on the changes can fail a build.
 
+use std::io::{self, IsTerminal};
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -14,29 +15,33 @@ use crate::answer::Functions;
 use crate::client::Client;
 use crate::ending::{self, Ending};
 use crate::failure::{Exit, Failure};
-use crate::local::{Loaded, Subject, TakesFiles};
+use crate::local::{Loaded, Subject, TakesFiles, WorkOptions};
 use crate::merged::{Naming, Selection, Weights};
 use crate::output::Output;
 use crate::paint::Paint;
-use crate::push::{FileOptions, parse_requests};
+use crate::push::FileOptions;
 use crate::selector::Wanted;
 use crate::series::write_json;
 use crate::times::{self, RangeArgs};
 use crate::{profile_type, quantity, query, selector};
 
 mod changes;
-mod condition;
-mod doubt;
+pub(crate) mod condition;
+pub(crate) mod doubt;
 mod explained;
-mod json;
-mod markdown;
+pub(crate) mod json;
+pub(crate) mod markdown;
+mod runs;
+mod same_work;
 mod sums;
 mod table;
-mod verdict;
+pub(crate) mod verdict;
 
 use changes::{Change, Changes};
 use condition::Condition;
-use verdict::{Outcome, Verdict};
+use runs::FileFacts;
+pub(crate) use same_work::{SameWork, of_same_work};
+use verdict::Verdict;
 
 /// The ranges of a table and of the report can differ by a millisecond.
 const MEAN_TOLERANCE: f64 = 0.01;
@@ -87,9 +92,8 @@ pub(crate) struct Diff {
     #[arg(long, value_name = "TIME", allow_hyphen_values = true)]
     right_until: Option<String>,
 
-    /// Numbers of requests or iterations of two files, such as 1200,450. The comparison then gives the cost of each.
-    #[arg(long, value_name = "LEFT,RIGHT", value_parser = parse_requests_of_sides)]
-    requests: Option<[i64; 2]>,
+    #[command(flatten)]
+    work: WorkOptions,
 
     /// Exit with 1 if this condition is true, such as 'regression>5%' or 'main.work self>5pp'. Can be repeated.
     ///
@@ -101,23 +105,13 @@ pub(crate) struct Diff {
     #[arg(long, short, value_enum, value_name = "FORM")]
     output: Option<Form>,
 
-    /// Rows of the table, with the largest changes first. 0 shows all functions.
+    /// Rows of the table, with the largest changes first. 0 shows all functions, also those below 1 %.
     #[arg(long, value_name = "ROWS", default_value_t = 30)]
     limit: usize,
 
     /// Write to a file instead of standard output.
     #[arg(long, short, value_name = "FILE")]
     file: Option<PathBuf>,
-}
-
-fn parse_requests_of_sides(text: &str) -> Result<[i64; 2], String> {
-    let (left, right) = text.split_once(',').ok_or("write a number for each file, such as 1200,450")?;
-    let counts = [parse_requests(left)?, parse_requests(right)?];
-    // `1,200` is more likely one number than a side with 200 times the requests. `500,600` is not.
-    if left.len() <= 3 && right.len() == 3 && counts[1] >= 10 * counts[0] {
-        return Err(format!("this may be one number: write two without separators of thousands, or '{left}, {right}'"));
-    }
-    Ok(counts)
 }
 
 /// The forms of a comparison.
@@ -159,6 +153,22 @@ impl Compared {
         Ok(Compared::of(sums(left).map_err(|e| e.at("left"))?, sums(right).map_err(|e| e.at("right"))?))
     }
 
+    /// Also has the functions that the conditions name, and the rows for scripts if they are wanted.
+    fn for_conditions(
+        client: &Client,
+        sides: [&Selection; 2],
+        weights: Weights,
+        conditions: &[Condition],
+        is_for_scripts: bool,
+    ) -> Result<Compared, Failure> {
+        let mut compared = Compared::fetch(client, sides, weights, Naming::Labels)?;
+        if is_for_scripts && compared.by_name.iter().any(|row| may_be_label(&row.name)) {
+            compared.by_name = Compared::fetch(client, sides, weights, Naming::Names)?.by_name;
+        }
+        compared.changes.join_by_function(client, [&compared.left, &compared.right], weights, conditions)?;
+        Ok(compared)
+    }
+
     /// Whether the totals are the means of a gauge. Flamestore 0.7, and a server with `querier.sum_gauges`, give sums instead.
     fn has_means(&self, report: &Report) -> bool {
         let is_mean = |total: i64, mean: f64| (total as f64 - mean).abs() <= 1.0 + MEAN_TOLERANCE * mean;
@@ -175,9 +185,9 @@ impl Compared {
 
 pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Exit, Failure> {
     let form = args.form();
-    if args.requests.is_some() && client.files.is_empty() {
+    if args.work != WorkOptions::default() && client.files.is_empty() {
         return Err(Failure::usage(
-            "--requests is for two files: give it to `push` or `record` for profiles in a server",
+            "--requests is for two files, like --same-work and --rates: give it to `push` or `record` for profiles in a server",
         ));
     }
     let (wanted_left, mut wanted_right) = args.sides()?;
@@ -224,11 +234,7 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
         let is_adjacent = left.range.until_ms == right.range.from_ms && left.range.from_ms < left.range.until_ms;
         let range = MillisRange { until_ms: left.range.until_ms - i64::from(is_adjacent), ..left.range };
         let sides = [&Selection { range, ..left.clone() }, &right];
-        let mut compared = Compared::fetch(client, sides, weights, Naming::Labels)?;
-        if form == Form::Json && compared.by_name.iter().any(|row| may_be_label(&row.name)) {
-            compared.by_name = Compared::fetch(client, sides, weights, Naming::Names)?.by_name;
-        }
-        compared.changes.join_by_function(client, [&compared.left, &compared.right], weights, &args.fail_if)?;
+        let mut compared = Compared::for_conditions(client, sides, weights, &args.fail_if, form == Form::Json)?;
         compared.left.range = left.range;
         compared
     } else {
@@ -242,7 +248,9 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
         }
         note!("flamectl: warning: {why}");
     }
-    let verdicts = verdict::judge(&args.fail_if, &compared.changes, report.as_ref(), compared.measure())?;
+    let loaded = client.files.get(&compared.left.labels).zip(client.files.get(&compared.right.labels));
+    let files = loaded.map(|(before, after)| FileFacts::of(before, after)).unwrap_or_default();
+    let verdicts = verdict::judge(&args.fail_if, &compared.changes, report.as_ref(), &files, compared.measure())?;
     match &report {
         Ok(report)
             if report.warnings.contains(&Warning::UnequalSides)
@@ -266,9 +274,9 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
             write_json(&mut out, &client.marked(object))?;
         }
         (Form::Table, Ok(report)) => {
-            table::write(&mut out, [&compared.left, &compared.right], report, args.limit, paint)?
+            table::write(&mut out, [&compared.left, &compared.right], report, &files, args.limit, paint)?
         }
-        (Form::Markdown, Ok(report)) => markdown::write(&mut out, &compared.right, report, &verdicts)?,
+        (Form::Markdown, Ok(report)) => markdown::write(&mut out, &compared.right, report, &files, &verdicts)?,
         (Form::Markdown, Err(failure)) => {
             return Err(Failure::new(failure.exit, format!("-o markdown needs /api/v1/compare: {failure}")));
         }
@@ -281,22 +289,17 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
         client.write_mark(&mut out)?;
     }
     out.finish()?;
-    if args.file.is_some() {
-        verdict::write(&mut std::io::stderr(), &verdicts, Paint::OFF)?;
+    // The log of a job must say why it has failed, wherever the output goes.
+    let shows_verdicts = io::stdout().is_terminal() && matches!(form, Form::Table | Form::Sums);
+    if args.file.is_some() || (!shows_verdicts && verdicts.iter().any(Verdict::holds)) {
+        // Nobody may read it, and the exit code must stay.
+        let _ = verdict::write(&mut io::stderr(), &verdicts, Paint::OFF);
     }
-    if verdicts.iter().any(Verdict::holds) {
-        return Ok(Exit::Tripped);
-    }
-    for Verdict { condition, outcome, .. } in verdicts.iter() {
-        if let Outcome::Undecided(doubt) = outcome {
-            let why = format!("'{condition}' cannot be judged, because {}. {}", doubt.reason(), doubt.remedy());
-            return Err(Failure::new(Exit::Partial, why));
-        }
-    }
-    if client.completeness().lacks(&Missing::Stacks) && !args.fail_if.is_empty() {
+    let exit = verdict::exit(&verdicts)?;
+    if exit == Exit::Done && client.completeness().lacks(&Missing::Stacks) && !args.fail_if.is_empty() {
         return Err(Failure::new(Exit::Partial, "the conditions cannot be judged, because the stacks are truncated"));
     }
-    Ok(Exit::Done)
+    Ok(exit)
 }
 
 fn is_same_but_earlier(side: &Selection, other: &Selection) -> bool {
@@ -317,8 +320,8 @@ impl TakesFiles for Diff {
         }
     }
 
-    fn requests(&self) -> &[i64] {
-        self.requests.as_ref().map_or(&[], |requests| requests)
+    fn work(&self) -> WorkOptions {
+        self.work
     }
 
     fn select(&mut self, loaded: &[Loaded]) {
@@ -403,23 +406,12 @@ impl Diff {
 #[cfg(test)]
 pub(crate) mod tests {
     use clap::Parser;
-
-    use super::*;
-
-    #[test]
-    fn one_number_with_a_separator_of_thousands_is_not_two() {
-        for text in ["1,200", "25,000", "12,500", "1,200,450"] {
-            assert!(parse_requests_of_sides(text).is_err(), "{text}");
-        }
-        for (text, counts) in [("1200,450", [1200, 450]), ("90,100", [90, 100]), ("1, 200", [1, 200])] {
-            assert_eq!(parse_requests_of_sides(text), Ok(counts));
-        }
-    }
     use flamestore_compare::{Comparer, Setting, Side};
     use flamestore_flamegraph::FunctionTable;
     use flamestore_model::QuantityKind;
     use flamestore_report::{Amount, SideSummary};
 
+    use super::*;
     use crate::answer::tests::{functions, tree};
     use crate::cli::{Cli, Command};
 
@@ -485,7 +477,6 @@ pub(crate) mod tests {
             matched,
             rows,
             breakdown: comparison.breakdown(100),
-            other_reading: None,
             benchmark_advice: None,
             swapped: false,
             graph: None,

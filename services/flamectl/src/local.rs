@@ -3,6 +3,7 @@
 mod files;
 mod processes;
 mod server;
+mod work;
 
 use std::path::Path;
 
@@ -16,6 +17,7 @@ use crate::times::RangeArgs;
 
 pub(crate) use files::{Layout, Loaded, load};
 pub(crate) use server::{PrivateServer, find_program};
+pub(crate) use work::WorkOptions;
 
 /// An argument with one of these endings, or with that of a format, is a file if it exists.
 const OTHER_ENDINGS: &str = "binpb csv data gz heap json jsonl out pgo prof script txt zst";
@@ -24,9 +26,8 @@ const OTHER_ENDINGS: &str = "binpb csv data gz heap json jsonl out pgo prof scri
 pub(crate) trait TakesFiles {
     fn subject(&self) -> Subject<'_>;
 
-    /// Returns the number of requests of each file, if they are given.
-    fn requests(&self) -> &[i64] {
-        &[]
+    fn work(&self) -> WorkOptions {
+        WorkOptions::default()
     }
 
     fn layout(&self) -> Layout {
@@ -81,7 +82,7 @@ pub(crate) fn with_server<A: TakesFiles, T>(
         return Err(Failure::usage(format!("{file} is read as a whole: omit the options for times")));
     }
     let server = PrivateServer::start(None)?;
-    let loaded = load(&server, &arguments, layout, profile_type, options, args.requests())?;
+    let loaded = load(&server, &arguments, layout, profile_type, options, args.work())?;
     let mut client = server.client()?;
     client.files.extend(loaded.iter().map(|one| (one.selector.clone(), one.clone())));
     args.select(&loaded);

@@ -9,7 +9,7 @@ use clap::Args;
 
 use crate::client::Client;
 use crate::failure::{Exit, Failure};
-use crate::local::{self, Layout, Loaded, PrivateServer};
+use crate::local::{self, Layout, Loaded, PrivateServer, WorkOptions};
 use crate::push::FileOptions;
 use crate::{browser, links, profile_type};
 
@@ -31,9 +31,16 @@ pub(crate) struct Open {
     #[command(flatten)]
     options: FileOptions,
 
+    #[command(flatten)]
+    work: WorkOptions,
+
     /// Folder with the source code. Default: the current folder.
     #[arg(long, value_name = "DIR")]
     source: Option<PathBuf>,
+
+    /// Port of the server on 127.0.0.1, as for an SSH forward. Default: a free one.
+    #[arg(long)]
+    port: Option<u16>,
 
     /// Only print the address.
     #[arg(long)]
@@ -41,9 +48,10 @@ pub(crate) struct Open {
 }
 
 pub(crate) fn run(args: &Open) -> Result<Exit, Failure> {
-    let server = start_server(args.source.clone())?;
+    let server = PrivateServer::start_at(args.port.unwrap_or(0), source_folder(args.source.clone())?.as_deref())?;
     let names = Vec::from_iter(args.files.iter().map(String::as_str));
-    let loaded = local::load(&server, &names, layout_of(&names), args.profile_type.as_deref(), &args.options, &[])?;
+    let loaded =
+        local::load(&server, &names, layout_of(&names), args.profile_type.as_deref(), &args.options, args.work)?;
     let client = server.client()?;
     let last = &loaded[loaded.len() - 1];
     let profile_type = shown_type(&client, last)?;
@@ -81,11 +89,12 @@ fn node_thread(name: &str) -> Option<NodeThread<'_>> {
 
 /// Starts a server that has the source text of a folder, by default the current one.
 pub(crate) fn start_server(source: Option<PathBuf>) -> Result<PrivateServer, Failure> {
-    let source = match source {
-        Some(folder) => Some(folder.canonicalize().map_err(|e| Failure::file(&folder.display().to_string(), &e))?),
-        None => env::current_dir().ok(),
-    };
-    PrivateServer::start(source.as_deref())
+    PrivateServer::start(source_folder(source)?.as_deref())
+}
+
+fn source_folder(given: Option<PathBuf>) -> Result<Option<PathBuf>, Failure> {
+    let Some(folder) = given else { return Ok(env::current_dir().ok()) };
+    folder.canonicalize().map(Some).map_err(|error| Failure::file(&folder.display().to_string(), &error))
 }
 
 fn shown_type(client: &Client, loaded: &Loaded) -> Result<String, Failure> {

@@ -33,7 +33,7 @@ mod stored;
 use convert::{Converted, Extent};
 pub(crate) use counts::{parse_requests, send_requests};
 use detect::Choice;
-pub(crate) use local_file::{FileOptions, LocalFile};
+pub(crate) use local_file::{FileOptions, HEADING as FILES_HEADING, LocalFile};
 use request::Request;
 pub(crate) use request::parse_label;
 use send::Sender;

@@ -31,6 +31,9 @@ use export::{Export, Format};
 
 /// Default number of nodes in the tree format.
 const TREE_NODES: i64 = 200;
+const TABLE_ROWS: usize = 50;
+/// By default, tables and trees hide the rows whose total has less of the whole.
+pub(crate) const MIN_PERCENT: f64 = 1.0;
 /// Buffer size for streaming a response.
 const COPY_BYTES: usize = 64 << 10;
 
@@ -67,13 +70,13 @@ pub(crate) struct Query {
     #[arg(long, short, value_enum, value_name = "FORM")]
     output: Option<Form>,
 
-    /// Rows of the table. 0 shows all functions.
-    #[arg(long, value_name = "ROWS", default_value_t = 50)]
-    limit: usize,
+    /// Rows of the table. 0 shows all functions. Default: up to 50 that have at least 1 % with their callees.
+    #[arg(long, value_name = "ROWS")]
+    limit: Option<usize>,
 
     /// Maximum number of nodes. Smaller nodes are merged into `other`.
     ///
-    /// Default: unlimited for collapsed and pprof, 200 for tree, and the setting of the server for svg and dot. Not
+    /// Default: unlimited for collapsed and pprof, for tree up to 200 that have at least 1 %, and the setting of the server for svg and dot. Not
     /// supported with table, json and arrow.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(i64).range(1..))]
     max_nodes: Option<i64>,
@@ -191,7 +194,8 @@ pub(crate) fn run(client: &Client, args: &Query, color: ColorChoice) -> Result<E
             let functions = functions(client, &selection, weights, Naming::Labels)?.with_summary(client)?;
             note_sums(weights, functions.quantity.is_some());
             note_marks(&selection, functions.marks);
-            table::write(&mut out, &functions, args.limit, paint)?;
+            let min_percent = if args.limit.is_none() { MIN_PERCENT } else { 0.0 };
+            table::write(&mut out, &functions, args.limit.unwrap_or(TABLE_ROWS), min_percent, paint)?;
             client.write_mark(&mut out)?;
         }
         Form::Json => {
@@ -211,7 +215,8 @@ pub(crate) fn run(client: &Client, args: &Query, color: ColorChoice) -> Result<E
             write_json(&mut out, &client.marked(json::object(&by_name, labelled.as_ref())))?;
         }
         Form::Tree => {
-            tree::write(&mut out, &cut(Some(args.max_nodes.unwrap_or(TREE_NODES)))?, paint)?;
+            let min_percent = if args.max_nodes.is_none() { MIN_PERCENT } else { 0.0 };
+            tree::write(&mut out, &cut(Some(args.max_nodes.unwrap_or(TREE_NODES)))?, min_percent, paint)?;
             client.write_mark(&mut out)?;
         }
         Form::Svg => {

@@ -3,11 +3,13 @@
 mod command;
 mod destination;
 mod kept;
+mod printed;
 mod sink;
 mod system;
 
 use std::ffi::OsString;
 use std::io::Write;
+use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::thread;
@@ -21,6 +23,7 @@ use flamestore_record::{
     DEFAULT_CPU_BUDGET, Problem, ProfileKind, Reason, RecorderParts, Stat, Status, Target, TargetRecorder,
     TargetSource, remove_node_files, script_of,
 };
+use flamestore_report::runs::{RUN_LABEL, RunKind};
 
 use crate::cli::Connection;
 use crate::client::{Client, scrape};
@@ -28,11 +31,12 @@ use crate::columns::escaped;
 use crate::failure::{Exit, Failure};
 use crate::record::command::{Launched, Signals};
 use crate::record::destination::Destination;
+use crate::run_note::RunNote;
 use crate::{push, times};
 
 pub(crate) use command::{Exec, exec};
 pub(crate) use sink::push_request;
-pub(crate) use system::ignored_signals;
+pub(crate) use system::{adopt_orphans, ignored_signals};
 
 const SCRIPT_LABEL: &str = "script";
 const POLL: Duration = Duration::from_millis(50);
@@ -89,6 +93,10 @@ pub(crate) struct Record {
     #[arg(long, value_name = "PERCENT", default_value_t = DEFAULT_CPU_BUDGET, value_parser = parse_percent)]
     cpu_budget: f64,
 
+    /// Samples per second, from 1 to 1000. More than 99 raise --cpu-budget in proportion. Default: up to 99.
+    #[arg(long, alias = "rate", value_name = "HZ", conflicts_with = "pprof_url")]
+    sample_rate: Option<u32>,
+
     /// Length of the CPU profile of a URL in each interval. A shorter one leaves time for `go tool pprof`.
     #[arg(long, value_name = "DURATION", conflicts_with_all = ["command", "pid", "process_name"], value_parser = times::parse_duration)]
     cpu_duration: Option<Duration>,
@@ -98,10 +106,12 @@ pub(crate) struct Record {
     duration: Option<Duration>,
 
     /// Number of requests or iterations in the recording. Comparisons then give the cost of each.
-    #[arg(long, value_name = "NUMBER", value_parser = push::parse_requests, conflicts_with_all = ["output", "open"])]
+    #[arg(long, value_name = "NUMBER", value_parser = push::parse_requests, conflicts_with = "open")]
     requests: Option<i64>,
 
     /// Write the whole recording to one file, and use no server. It is a pprof, unless its name ends in .svg or .folded.
+    ///
+    /// A pprof also has the name of the program, --requests, and the iterations and times of a benchmark, for `flamectl diff`.
     #[arg(long, short, value_name = "FILE")]
     output: Option<PathBuf>,
 
@@ -114,6 +124,11 @@ pub(crate) fn run(connection: &Connection, args: &Record) -> Result<Exit, Failur
     let mut target = target(args)?;
     let (destination, sink) = Destination::new(connection, args, &target)?;
     let labels_of_counts = [&target.labels[..], &[(SERVICE_NAME.to_owned(), target.service.clone())]].concat();
+    let words = words(args);
+    let mut note = RunNote { requests: args.requests, ..RunNote::of_command(&words) };
+    if target.labels.iter().all(|(name, _)| name != RUN_LABEL) {
+        target.labels.push(kind_while_running(&note).label());
+    }
     let summary = sink::Summary::default();
     let sink = summary.beside(sink);
     let fetch = scrape::fetcher(connection)?;
@@ -121,7 +136,8 @@ pub(crate) fn run(connection: &Connection, args: &Record) -> Result<Exit, Failur
     let from_ms = clock.now_millis();
     let started = clock.monotonic_nanos();
     let mut signals = Signals::listen(!args.command.is_empty())?;
-    let mut launched = Launched::prepare(&args.command, &target)?;
+    let reads_output = args.output.is_some() && printed::may_be_benchmark(&words);
+    let mut launched = Launched::prepare(&args.command, &target, reads_output)?;
     if let Some(launched) = &launched {
         target.source = TargetSource::Tree(launched.pid());
     }
@@ -169,19 +185,25 @@ pub(crate) fn run(connection: &Connection, args: &Record) -> Result<Exit, Failur
         say(&format!("the program has left processes in the background: record them with --pid {pid}"));
     }
 
+    let printed = launched.as_mut().and_then(|launched| launched.printed.take());
+    note.iteration_nanos = printed.map(printed::Printed::iteration_nanos).unwrap_or_default();
+
     let status = finish(Arc::new(recorder), connection.timeout + args.interval, &mut signals);
     summary.lines().iter().for_each(|line| say(line));
     let range = MillisRange { from_ms, until_ms: clock.now_millis() };
-    let counts = args.requests.zip(summary.time());
-    let deliver = || {
-        let exit = destination.finish(&status, range)?;
+    let counts = if args.output.is_none() { args.requests.zip(summary.time()) } else { None };
+    let deliver = |has_finished: bool| {
+        let kind = if has_finished { note.kind } else { RunKind::Service };
+        let exit = destination.finish(&status, range, &RunNote { kind, ..note })?;
         if let Some((requests, time)) = counts {
             push::send_requests(&Client::new(connection)?, &labels_of_counts, time, requests)?;
         }
         Ok(exit)
     };
-    let Some(mut launched) = launched else { return deliver() };
+    let Some(mut launched) = launched else { return deliver(false) };
     let ended = launched.wait();
+    let is_killed = ended.as_ref().is_ok_and(|status| status.signal().is_some());
+    let has_finished = !(is_daemon || is_killed || launched.is_interrupted);
     // This removes the files of a JVM, which the exit below would not.
     drop(launched);
     remove_node_files(Path::new("."), from_ms * 1_000_000);
@@ -189,7 +211,7 @@ pub(crate) fn run(connection: &Connection, args: &Record) -> Result<Exit, Failur
     if let Some(status) = ended.as_ref().ok().filter(|status| args.open && !status.success()) {
         say(&format!("the command has failed: {status}"));
     }
-    let outcome = deliver();
+    let outcome = deliver(has_finished);
     let ended = ended?;
     // The next step of a script would read a file that is missing or old.
     if ended.success() && outcome.as_ref().is_err_and(|failure| failure.exit == Exit::File) {
@@ -199,6 +221,19 @@ pub(crate) fn run(connection: &Connection, args: &Record) -> Result<Exit, Failur
     let is_news = |failure: &&Failure| failure.exit != Exit::Nothing || !matches!(ended.code(), Some(126 | 127));
     outcome.as_ref().err().filter(is_news).inspect(|failure| say(&failure.message));
     command::exit_like(ended)
+}
+
+fn words(args: &Record) -> Vec<String> {
+    args.command.iter().map(|word| word.to_string_lossy().into_owned()).collect()
+}
+
+/// Only a benchmark is known to end. Another command can be a service.
+fn kind_while_running(note: &RunNote) -> RunKind {
+    match note.kind {
+        _ if note.command.is_empty() => RunKind::Service,
+        RunKind::Whole => RunKind::Command,
+        kind => kind,
+    }
 }
 
 fn parse_percent(text: &str) -> Result<f64, String> {
@@ -234,7 +269,7 @@ fn has_become_daemon(launched: &mut Launched, recorder: &TargetRecorder) -> Resu
 /// By default, all scripts of an interpreter have its name as their service, so a label tells them apart.
 fn labels(args: &Record) -> Vec<(String, String)> {
     let mut labels = args.labels.clone();
-    let command = Vec::from_iter(args.command.iter().map(|word| word.to_string_lossy().into_owned()));
+    let command = words(args);
     if args.service.is_none() && labels.iter().all(|(name, _)| name != SCRIPT_LABEL) {
         labels.extend(script_of(&command).map(|script| (SCRIPT_LABEL.to_owned(), script.to_owned())));
     }
@@ -276,6 +311,7 @@ fn target(args: &Record) -> Result<Target, Failure> {
         labels: labels(args),
         interval: args.interval,
         cpu_budget: args.cpu_budget,
+        sample_rate: args.sample_rate,
         cpu_duration: args.cpu_duration,
     };
     target.check().map_err(Failure::usage)?;

@@ -72,7 +72,7 @@ pub(crate) fn run(client: &Client, args: &Watch, color: ColorChoice) -> Result<E
         let mut found = None;
         match look(client, &wanted, args) {
             Ok((answer, left_out)) => {
-                table::write(&mut screen, &answer, args.limit, paint)?;
+                table::write(&mut screen, &answer, args.limit, 0.0, paint)?;
                 found = Some((answer, left_out));
             }
             // Temporary errors are shown and retried; errors in the query end the command.

@@ -7,7 +7,7 @@ use flamestore_model::measure::{Column, Gauge, gaps, instances};
 use flamestore_model::short_types::UncountedServices;
 use flamestore_model::time::HOUR_MS;
 use flamestore_model::{Fault, Matcher, MillisRange};
-use flamestore_report::{Conclusion, CostChange, Report, Row, RowKind, SideSummary, SumLine, TWO_READINGS};
+use flamestore_report::{Conclusion, CostChange, FIXED_TIME, Report, Row, RowKind, SideSummary, SumLine};
 
 use crate::arguments::Arguments;
 use crate::links::pair;
@@ -89,7 +89,6 @@ impl Toolbox {
             describe("Before", &left, report.left),
             describe("After", &right, report.right),
         ]);
-        notes.extend(report.readings(|name| arguments.shown(name)).into_iter().flatten());
         notes.extend(sums.iter().map(sum_note));
         notes.extend(right.left_out.iter().map(UncountedServices::note));
         if filter.is_none() {
@@ -171,7 +170,7 @@ fn side(scope: &Scope) -> MergeRequest {
 fn verdict(report: &Report, gauge: Gauge) -> String {
     let of_requests = report.result_of_requests();
     let words = match report.verdict {
-        _ if report.other_reading.is_some() => TWO_READINGS,
+        _ if report.benchmark_advice.is_some() => FIXED_TIME,
         _ if of_requests.is_some() => of_requests.as_deref().unwrap_or_default(),
         Conclusion::Changed => "some functions changed beyond noise",
         Conclusion::GrewAlike => "most functions grew alike",

@@ -19,17 +19,22 @@ const MIN_WEIGHT: f64 = 0.01;
 
 pub(crate) struct CpuBudget {
     pub(crate) percent: f64,
+    highest_rate: u32,
     /// The cores that each process with an allowance uses.
     cores: Mutex<HashMap<u32, f64>>,
 }
 
 impl CpuBudget {
-    pub(crate) fn new(percent: f64) -> CpuBudget {
-        CpuBudget { percent, cores: Mutex::default() }
+    /// A `rate` above the usual one raises the budget in proportion.
+    pub(crate) fn new(percent: f64, rate: Option<u32>) -> CpuBudget {
+        let affordable = ((f64::from(MAX_RATE) * percent / DEFAULT_CPU_BUDGET) as u32).clamp(1, MAX_RATE);
+        let highest_rate = rate.unwrap_or(affordable);
+        let factor = (f64::from(highest_rate) / f64::from(MAX_RATE)).max(1.0);
+        CpuBudget { percent: percent * factor, highest_rate, cores: Mutex::default() }
     }
 
     pub(crate) fn highest_rate(&self) -> u32 {
-        ((f64::from(MAX_RATE) * self.percent / DEFAULT_CPU_BUDGET) as u32).clamp(1, MAX_RATE)
+        self.highest_rate
     }
 
     pub(crate) fn shortest_period_nanos(&self) -> i64 {
@@ -48,7 +53,7 @@ impl CpuBudget {
     pub(crate) fn advice(&self, profiler: &str, rate: u32) -> Option<Problem> {
         let message = format!(
             "{profiler} samples less often, to stay within the CPU budget of {} %: the values stay right, but are less precise",
-            self.percent
+            (10.0 * self.percent).round() / 10.0
         );
         (rate < self.highest_rate() / 2).then(|| Problem::new(Reason::Limit, message))
     }
@@ -68,11 +73,17 @@ mod tests {
 
     #[test]
     fn processes_share_the_budget_by_their_use() {
-        let budget = CpuBudget::new(5.0);
+        let budget = CpuBudget::new(5.0, None);
         let percent = |pid, cores| (100.0 * budget.allowance(pid, cores) / MEASURED_SHARE).round();
         assert_eq!(percent(1, 0.1), 5.0);
         assert_eq!([percent(2, 0.4), percent(1, 0.1)], [4.0, 1.0]);
         assert_eq!(percent(3, 3.0), 15.0);
-        assert_eq!([5.0, 1.0, 50.0].map(|percent| CpuBudget::new(percent).highest_rate()), [99, 19, 99]);
+        assert_eq!([5.0, 1.0, 50.0].map(|percent| CpuBudget::new(percent, None).highest_rate()), [99, 19, 99]);
+    }
+
+    #[test]
+    fn a_higher_rate_raises_the_budget() {
+        let with = |rate| CpuBudget::new(5.0, Some(rate));
+        assert_eq!([990, 10].map(with).map(|budget| (budget.highest_rate(), budget.percent)), [(990, 50.0), (10, 5.0)]);
     }
 }

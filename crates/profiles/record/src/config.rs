@@ -119,6 +119,7 @@ fn target(entry: Keys, item: Keys) -> Result<Target, String> {
         labels: entry.labels()?.chain(item.labels()?).collect(),
         interval: interval.unwrap_or(DEFAULT_INTERVAL),
         cpu_budget: cpu_budget.unwrap_or(DEFAULT_CPU_BUDGET),
+        sample_rate: None,
         cpu_duration,
     };
     target.check().map(|()| target)
@@ -150,6 +151,7 @@ mod tests {
             labels: vec![("n".into(), "1".into())],
             interval: Duration::from_secs(15),
             cpu_budget: 5.0,
+            sample_rate: None,
             cpu_duration: None,
         };
         assert_eq!(targets, [wanted]);

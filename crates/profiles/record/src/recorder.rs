@@ -58,7 +58,9 @@ impl Recording {
     /// Queues a profile for the sink, unless it is empty.
     pub(crate) fn submit(&self, kind: ProfileKind, stacks: &Stacks, found: &[(&str, &str)]) {
         let labels = self.target.labels_with(found).chain([(names::PROFILE_NAME, kind.profile_name())]);
-        if let Some(profile) = Recorded::of(stacks, labels, &*self.parts.rng) {
+        let has_own_period = self.target.sample_rate.is_some() && matches!(kind, ProfileKind::Cpu | ProfileKind::Wall);
+        let changed = has_own_period.then(|| stacks.with_period(self.budget.shortest_period_nanos()));
+        if let Some(profile) = Recorded::of(changed.as_ref().unwrap_or(stacks), labels, &*self.parts.rng) {
             self.backlog.add(profile, &self.board);
         }
     }
@@ -99,7 +101,7 @@ impl TargetRecorder {
         log: impl Fn(&Problem) + Send + Sync + 'static,
     ) -> io::Result<TargetRecorder> {
         let board = Arc::new(Board::new(log));
-        let budget = CpuBudget::new(target.cpu_budget);
+        let budget = CpuBudget::new(target.cpu_budget, target.sample_rate);
         let tree = watch::tree_of(&target.source);
         let recording = Arc::new(Recording {
             target,

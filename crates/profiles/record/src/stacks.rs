@@ -86,6 +86,10 @@ impl Stacks {
         Stacks { columns: vec![time.clone()], period_type: time, period: period_nanos(MAX_RATE), ..Stacks::default() }
     }
 
+    pub(crate) fn with_period(&self, period: i64) -> Self {
+        Stacks { period, ..self.clone() }
+    }
+
     /// Reads a pprof, which may be compressed with gzip.
     pub fn decode(pprof: &[u8]) -> Result<Self, Fault> {
         Self::decode_within(pprof, MAX_PPROF_BYTES)

@@ -14,6 +14,8 @@ pub const DEFAULT_INTERVAL: Duration = Duration::from_secs(15);
 /// In percent.
 pub const DEFAULT_CPU_BUDGET: f64 = 5.0;
 const INTERVALS: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_secs(60);
+/// The shortest period of the flight recorder is a millisecond.
+const SAMPLE_RATES: RangeInclusive<u32> = 1..=1000;
 const PPROF_PATH: &str = "/debug/pprof";
 
 #[derive(Debug, Clone, PartialEq)]
@@ -28,6 +30,8 @@ pub struct Target {
     pub interval: Duration,
     /// The CPU time that recording may take, in percent of a core or of what the target uses.
     pub cpu_budget: f64,
+    /// The samples a second of a process. By default, they follow from the budget.
+    pub sample_rate: Option<u32>,
     /// The length of the CPU profile of a URL, if it is shorter than the interval.
     pub cpu_duration: Option<Duration>,
 }
@@ -51,6 +55,9 @@ impl Target {
         }
         if !(0.1..=100.0).contains(&self.cpu_budget) {
             return Err("the CPU budget must be from 0.1 to 100 percent".into());
+        }
+        if self.sample_rate.is_some_and(|rate| !SAMPLE_RATES.contains(&rate)) {
+            return Err("the sample rate must be from 1 to 1000".into());
         }
         if self.cpu_duration.is_some_and(|duration| !(*INTERVALS.start()..=self.interval).contains(&duration)) {
             return Err("the duration of a CPU profile must be from 1s to the interval".into());

@@ -5,7 +5,7 @@ mod graph;
 mod parts;
 mod requests;
 
-use flamestore_compare::{Comparer, RunLimit, Runs, Setting, Side, Sides};
+use flamestore_compare::{Comparer, Runs, Setting, Side, Sides};
 use flamestore_contract::{Merger, QueryResult};
 use flamestore_detect::MAX_WARM_UP_MS;
 use flamestore_flamegraph::quantity::{QuantityKind, Summary};
@@ -16,6 +16,7 @@ use flamestore_model::marks::Mark;
 use flamestore_model::meaning::is_waiting;
 use flamestore_model::measure::{Measure, is_estimate};
 use flamestore_report::graph::DifferenceGraph;
+use flamestore_report::runs::RunKind;
 use flamestore_report::{Amount, Report, Row, RowKind, SideSummary, Warning};
 use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
@@ -163,18 +164,19 @@ impl Session {
         Ok((AddedTrees { comparer, sums, runs, benchmark, graph }, labels))
     }
 
-    /// Adds the endpoint, the instances and the line of an anonymous function. These are further reads, so further causes get none.
+    /// Adds the endpoint, the instances and the line of a run or of an anonymous function. These are further reads, so further causes get none.
     async fn confine_first_cause(
         &self,
         report: &mut Report,
         [left, right]: &[Parts; 2],
         request: &CompareRequest,
     ) -> Result<(), Fault> {
+        let is_of_runs = report.is_of_runs();
         let first = report.rows.first_mut().filter(|row| row.kind == RowKind::Slower);
         let (Some(row), Some(before), Some(after)) = (first, left.range, right.range) else { return Ok(()) };
         let old_part = row.total.left.share / (row.total.left.share + row.change);
         let place = row.caller.as_ref().unwrap_or(&row.name);
-        if is_anonymous(place) {
+        if is_of_runs || is_anonymous(place) {
             let stacks = |side: &MergeRequest, range| containing(side.wanted.over(without_end(range)), &row.name);
             let stacks = [stacks(&request.left, before)?, stacks(&request.right, after)?];
             row.source = self.changed_line(stacks, place, old_part).await?;
@@ -197,15 +199,18 @@ impl Session {
 /// Tells whether two sides that did not run at the same time are runs that end.
 fn runs(sides: &[Parts; 2]) -> Runs {
     let [left, right] = sides.each_ref().map(|side| side.summary);
-    if left.instances.round() != right.instances.round() {
+    let kinds = sides.each_ref().map(|side| side.labels.run);
+    let has_ended =
+        |kind: &Option<RunKind>| matches!(kind, Some(RunKind::Whole | RunKind::FixedWork | RunKind::FixedTime));
+    let lacks_duration = |side: &Summary| side.profiles == 1 && side.marks.contains(Mark::GUESSED_DURATION);
+    if kinds.iter().all(has_ended) {
+        Runs::Yes
+    } else if kinds.contains(&Some(RunKind::Service)) || left.instances.round() != right.instances.round() {
         Runs::No
-    } else if [left, right]
-        .iter()
-        .all(|side| side.profiles == 1 && side.marks.iter().any(|it| it == Mark::GUESSED_DURATION))
-    {
-        Runs::WithoutDuration
+    } else if [left, right].iter().all(lacks_duration) {
+        Runs::Yes
     } else if [left, right].iter().all(|side| side.is_short_run || side.profiles == 1) {
-        Runs::Likely
+        if kinds == [Some(RunKind::Command); 2] { Runs::Yes } else { Runs::Likely }
     } else if sides.iter().all(Parts::is_within_range) && left.instances.round() <= 1.0 {
         Runs::Perhaps
     } else {
@@ -232,12 +237,11 @@ fn report(trees: AddedTrees, counts: &Counts, sides: &[Parts; 2], request: &Comp
     let concurrent = !counts.are_of_runs() && shared > 0.0 && shared >= MIN_CONCURRENT * lengths[0].min(lengths[1]);
     let is_same = request.left.wanted.selector == request.right.wanted.selector && sides[0].may_continue_in(&sides[1]);
     let quantity = QuantityKind::of(profile_type);
-    let runs = match benchmark {
+    let runs = match runs {
         _ if concurrent || quantity == QuantityKind::Level => Runs::No,
-        _ if counts.are_of_runs() => Runs::Benchmark(RunLimit::Iterations),
-        Some(benchmark) => Runs::Benchmark(benchmark.limit),
-        None if runs == Runs::Perhaps && counts.have_kept_rate() => Runs::No,
-        None => runs,
+        _ if counts.are_of_runs() || benchmark.is_some() => Runs::Yes,
+        Runs::Perhaps if counts.have_kept_rate() => Runs::No,
+        runs => runs,
     };
     let comparison = comparer.finish(Setting {
         profiled,
@@ -255,8 +259,9 @@ fn report(trees: AddedTrees, counts: &Counts, sides: &[Parts; 2], request: &Comp
         work_ratio,
     });
     let causes = if work_ratio.is_some() { comparison.causes() } else { Vec::new() };
-    let benchmark_advice =
-        benchmark.and_then(Benchmark::advice).filter(|_| comparison.is_of_runs && work_ratio.is_none());
+    let kinds = sides.each_ref().map(|side| side.labels.run);
+    let is_uncounted = comparison.is_of_runs && work_ratio.is_none();
+    let benchmark_advice = if is_uncounted { benchmarks::advice(benchmark, kinds, sums[1] / sums[0]) } else { None };
     let finds = |name: &str| request.search.finds(name);
     let (mut rows, matched) = comparison.rows((!request.search.is_empty()).then_some(&finds), request.limit);
     if quantity == QuantityKind::Level && !concurrent && is_same {
@@ -273,7 +278,6 @@ fn report(trees: AddedTrees, counts: &Counts, sides: &[Parts; 2], request: &Comp
         (comparison.is_truncated, Warning::Truncated),
         (comparison.is_warming_up, Warning::WarmingUp),
         (comparison.has_unsampled_growth, Warning::Unsampled),
-        (comparison.other_reading.is_some(), Warning::TwoReadings),
     ];
     let total_ratio = if comparison.is_of_runs { sums[1] / sums[0] } else { right.mean / left.mean };
     let summary = |side: Summary, whole: Amount, profiled: f64| SideSummary {
@@ -304,7 +308,6 @@ fn report(trees: AddedTrees, counts: &Counts, sides: &[Parts; 2], request: &Comp
         matched,
         rows,
         breakdown: comparison.breakdown(request.limit),
-        other_reading: comparison.other_reading,
         benchmark_advice: benchmark_advice.map(str::to_owned),
         swapped: false,
         graph,

@@ -22,7 +22,6 @@ use crate::keys::{Key, Keys, Layout};
 use crate::locator::{CauseSite, Locator, MOST_OF_CHANGE};
 use crate::noise::{LARGE_CHANGE, Noise, Sums, deviance};
 use crate::runtime::runtime_work_in;
-use crate::setting::Runs;
 use crate::sides::Sides;
 use crate::stacks::{ROOT, Stacks, excess};
 use own_code::Lead;
@@ -91,8 +90,6 @@ pub(crate) struct Causes {
     pub(crate) rest: Vec<Sides<f64>>,
     /// The left value of further unexplained stacks, which did not follow the requests.
     pub(crate) background: f64,
-    /// The search has chosen the unexplained stacks as the load of two runs, so they need no further test.
-    pub(crate) is_load_known: bool,
     /// These have an entry for each function.
     pub(crate) explained: Vec<Explained>,
     pub(crate) tests: Vec<Test>,
@@ -183,7 +180,6 @@ struct LargestChange {
     attribution: Option<usize>,
 }
 
-#[derive(Clone)]
 struct Search<'a> {
     stacks: &'a Stacks,
     names: &'a [Arc<str>],
@@ -193,10 +189,8 @@ struct Search<'a> {
     plumbing: &'a Plumbing,
     noise: &'a Noise,
     expected_scale: f64,
-    /// The caller weighs several readings, so a round need not judge which stacks are the load.
+    /// Unchanged code has kept its amount, apart from the speed of the machine.
     is_of_runs: bool,
-    /// The stacks against which a key is tested. `None` stands for all others.
-    reference: Option<Sums>,
     /// The factor on the noise of the keys that are tested.
     tolerance: f64,
     /// By node: whether its stacks are work of the runtime outside of own code.
@@ -216,8 +210,6 @@ struct Search<'a> {
     background: f64,
 }
 
-/// Returns the causes of one reading. Two runs can have a second one, which fits as well.
-///
 /// Both sides must have stacks. `expected_scale` is the ratio of the totals at equal cost.
 pub(crate) fn find(
     stacks: &Stacks,
@@ -225,8 +217,8 @@ pub(crate) fn find(
     keys: &mut Keys,
     noise: &Noise,
     expected_scale: f64,
-    runs: Runs,
-) -> (Causes, Option<Causes>) {
+    is_of_runs: bool,
+) -> Causes {
     let layout = keys.layout(stacks);
     let locator = Locator::new(stacks, &layout, names);
     let plumbing = Plumbing::new(stacks, names.len());
@@ -246,8 +238,7 @@ pub(crate) fn find(
         plumbing: &plumbing,
         noise,
         expected_scale,
-        is_of_runs: false,
-        reference: None,
+        is_of_runs,
         tolerance: 1.0,
         is_runtime,
         totals: (0..keys.functions() as u32).map(|function| sums[keys.total(function)]).collect(),
@@ -260,16 +251,13 @@ pub(crate) fn find(
         background: 0.0,
     };
     if search.remove_dominant_places() || search.remove_dominant() {
-        return (search.finish(), None);
-    }
-    if runs != Runs::No && !noise.compares_amounts {
-        let mut readings = search.clone().readings(runs).into_iter();
-        if let Some(first) = readings.next() {
-            return (first, readings.next());
-        }
+        return search.finish();
     }
     search.remove_all_causes();
-    (search.finish(), None)
+    if is_of_runs && !noise.compares_amounts {
+        search.remove_likely_cause_of_runs();
+    }
+    search.finish()
 }
 
 impl Search<'_> {
@@ -369,7 +357,7 @@ impl Search<'_> {
         let set = self.sums[key];
         let whole = self.whole();
         let noise = self.noise;
-        let rest = self.reference.unwrap_or(whole.without(set));
+        let rest = whole.without(set);
         // The factors allow for rounding errors.
         let has_rest = rest.before > whole.before * 1e-9 && rest.after > whole.after * 1e-9;
         if set.size() == 0.0 || !has_rest || self.keys.all[key].function() == ROOT {
@@ -392,14 +380,17 @@ impl Search<'_> {
 
     /// Most of the baseline has not changed if it has kept its cost far better than the rest, such as the threads of a runtime.
     /// Many stacks that are nearly the whole program are a cause only if the few others have kept their cost.
-    /// Stacks that have vanished are never the load.
+    /// Stacks that have vanished are never the load. In two runs, stacks of any size can be those that have not changed.
     fn is_reference(&self, candidate: &Candidate) -> bool {
         let Candidate { set, rest, .. } = candidate;
-        if self.is_of_runs || set.values().has_empty_side() {
+        if set.values().has_empty_side() {
             return false;
         }
         let set_change = self.cost_change(set.after / set.before);
         let rest_change = self.cost_change(rest.after / rest.before);
+        if self.is_of_runs {
+            return rest_change > GROSS_COST.max(set_change);
+        }
         let is_program = rest.before < MIN_REFERENCE * self.totals[ROOT as usize].before
             && set.concentration() < rest.concentration();
         let limit = if is_program { STEADY_COST } else { GROSS_COST.max(STEADIER * set_change) };

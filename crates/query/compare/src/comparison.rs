@@ -12,13 +12,11 @@ use crate::keys::{Key, Keys};
 use crate::load::Rest;
 use crate::locator::CauseSite;
 use crate::moves::{self, Moves};
-use crate::noise::{LARGE_CHANGE, Noise, sampling_error};
-use crate::setting::{RunLimit, Runs, Setting};
+use crate::noise::{LARGE_CHANGE, Noise};
+use crate::setting::{Runs, Setting};
 use crate::sides::{Side, Sides};
 use crate::stacks::{ROOT, Stacks, excess};
-use flamestore_report::{
-    Amount, Amounts, Breakdown, Call, CauseCost, Conclusion, CostChange, OtherReading, Row, RowKind,
-};
+use flamestore_report::{Amount, Amounts, Breakdown, Call, CauseCost, Conclusion, CostChange, Row, RowKind};
 
 /// A cause changes the cost of an instance by at least this part. Enough samples make even a function that adds 0.1 %
 /// significant, and such rows would bury the real cause. The floor is dropped if the smaller changes add up to
@@ -34,6 +32,8 @@ const MIN_MEASURED: f64 = 0.25;
 /// The frames `[not sampled]` and `[start-up]` of a recording grow on a busy machine, which is no regression. They are
 /// causes only if they add this part of the baseline. That much is work, such as that of many short processes.
 const MAX_MISSED: f64 = 0.5;
+/// Counts whose ratio is nearer to 1 are equal. The server derives them from rates, so they are not exact.
+const SAME_COUNTS: f64 = 0.001;
 /// Maximum number of other possible causes that are not folded into a cause.
 const MAX_RIVALS: usize = 2;
 /// Maximum number of folded functions, of callers and of callees in a row.
@@ -90,8 +90,6 @@ pub struct Comparison {
     /// Whether a growth is no cause because it [may be missed time](may_be_missed), or may have come from the start-up.
     pub has_unsampled_growth: bool,
     pub explanation: Explanation,
-    /// Another explanation of two runs, which fits as well.
-    pub other_reading: Option<OtherReading>,
     ranked: Vec<Ranked>,
     names: Vec<Arc<str>>,
     keys: Keys,
@@ -127,7 +125,6 @@ impl Comparison {
             is_warming_up: false,
             has_unsampled_growth: false,
             explanation: Explanation::default(),
-            other_reading: None,
             ranked: Vec::new(),
             names,
             keys,
@@ -136,7 +133,7 @@ impl Comparison {
             moved_with_start_up: Vec::new(),
             scale: 1.0,
             floor: 0.0,
-            work_ratio: setting.work_ratio.unwrap_or(1.0),
+            work_ratio: setting.work_ratio.filter(|ratio| (ratio - 1.0).abs() > SAME_COUNTS).unwrap_or(1.0),
         };
         let whole = this.total(ROOT);
         if whole.before > 0.0 && whole.after > 0.0 && profiled.before > 0.0 && profiled.after > 0.0 {
@@ -145,30 +142,8 @@ impl Comparison {
             this.is_of_runs = this.are_runs(setting.runs, &stacks, noise);
             let expected = this.expected_scale();
             let moves = moves::undo(stacks, &this.names, &mut this.keys, &this.sums, noise, expected);
-            let runs = match setting.runs {
-                _ if !this.is_of_runs => Runs::No,
-                // Counted iterations are as good as fixed ones.
-                Runs::Benchmark(_) if setting.work_ratio.is_some() => Runs::Benchmark(RunLimit::Iterations),
-                runs => runs,
-            };
-            let (mut causes, mut other) =
-                causes::find(&moves.stacks, &this.names, &mut this.keys, noise, expected, runs);
-            // Counts decide between two readings.
-            let deviation = |reading: &Causes| (reading.scale / expected).ln().abs();
-            if let Some(other) = other.take_if(|_| setting.work_ratio.is_some())
-                && deviation(&other) < deviation(&causes)
-            {
-                causes = other;
-            }
-            if let Some(other) = other {
-                this.adopt(&moves, &other, noise, setting);
-                this.other_reading = Some(OtherReading { common: this.common, rows: this.causes() });
-            }
+            let causes = causes::find(&moves.stacks, &this.names, &mut this.keys, noise, expected, this.is_of_runs);
             this.adopt(&moves, &causes, noise, setting);
-            // Readings can differ only in causes that do not stand.
-            if !this.ranked.iter().any(|row| row.kind.is_cause()) {
-                this.other_reading.take_if(|other| other.rows.is_empty());
-            }
         } else {
             let by_size = |function| Ranked { rank: this.total(function).sum(), ..Ranked::unchanged(function) };
             this.ranked = this.sorted((0..this.keys.functions() as u32).map(by_size).collect());
@@ -176,7 +151,7 @@ impl Comparison {
         this
     }
 
-    /// Makes one reading the result.
+    /// Makes the causes the result.
     fn adopt(&mut self, moves: &Moves, causes: &Causes, noise: &Noise, setting: &Setting) {
         self.find_load(causes, noise);
         if self.is_of_runs && self.work_ratio != 1.0 {
@@ -213,7 +188,7 @@ impl Comparison {
     fn are_runs(&mut self, runs: Runs, stacks: &Stacks, noise: &Noise) -> bool {
         match runs {
             Runs::No => return false,
-            Runs::WithoutDuration | Runs::Benchmark(_) => return true,
+            Runs::Yes => return true,
             Runs::Perhaps | Runs::Likely => {}
         }
         let lengths = self.profiled.ratio();
@@ -221,7 +196,7 @@ impl Comparison {
         let steady = noise.of_cost.max(STEADY_COST);
         let has_other_cost = rate_change(self.total(ROOT).ratio()) > steady;
         let mut scale_of_rest =
-            |expected| causes::find(stacks, &self.names, &mut self.keys, noise, expected, Runs::No).0.scale;
+            |expected| causes::find(stacks, &self.names, &mut self.keys, noise, expected, false).scale;
         // A slower service needs more in each second, and its other functions keep their rates. A slower run takes longer.
         if has_other_cost && rate_change(scale_of_rest(lengths)) <= steady {
             return false;
@@ -240,12 +215,6 @@ impl Comparison {
         self.scale = causes.scale;
         self.common = 0.0;
         if common.abs() <= noise.of_cost {
-            return;
-        }
-        if causes.is_load_known {
-            if common.ln_1p().abs() > sampling_error(causes.rest.iter().copied().sum(), noise.weight) {
-                self.common = common;
-            }
             return;
         }
         let changed = causes.found.iter().filter(|cause| self.is_measured(cause, causes.scale));
@@ -475,20 +444,9 @@ impl Comparison {
         cause.moved.is_some() || self.is_measured(cause, causes.scale) || self.is_hidden_by_load(cause, causes)
     }
 
-    /// Returns whether a cause that has about kept its cost has changed nevertheless.
+    /// Returns whether a cause that has about kept its cost has grown nevertheless. Only less load can hide that, and runs have none.
     fn is_hidden_by_load(&self, cause: &Cause, causes: &Causes) -> bool {
-        let has_grown = |cause: &Cause| excess(cause.values, causes.scale) > 0.0;
-        if !causes.is_load_known {
-            // Code that has kept its cost is no saving, whatever the rest does. Only less load can hide a growth.
-            return self.scale == causes.scale && has_grown(cause);
-        }
-        // Most of a run of fixed time keeps its amount, whatever it costs. So does the set-up, but it causes no fewer iterations.
-        let whole = self.total(ROOT);
-        let is_most = (cause.values.before / whole.before).max(cause.values.after / whole.after) > 0.5;
-        let is_explained = causes.found.iter().any(|other| {
-            self.is_measured(other, causes.scale) && !self.is_too_small(other) && has_grown(other) == has_grown(cause)
-        });
-        !is_explained && (is_most || has_grown(cause))
+        !self.is_of_runs && self.scale == causes.scale && excess(cause.values, causes.scale) > 0.0
     }
 
     fn is_missed(&self, cause: &Cause, rest: f64) -> bool {

@@ -6,8 +6,8 @@
 //! 1. [`Comparer`] joins the stacks of both sides into one tree, and records how functions vary within a side.
 //! 2. `noise` estimates how large a difference chance can cause.
 //! 3. `moves` undoes renaming and inlining, so that the same code has the same stacks on both sides.
-//! 4. `causes` finds the functions that explain the remaining difference, and `locator` the own code that has it. For two
-//!    runs, it weighs several readings of which stacks are unchanged. The work of the `runtime` is no evidence for any.
+//! 4. `causes` finds the functions that explain the remaining difference, and `locator` the own code that has it. The work
+//!    of the `runtime` is no evidence of load.
 //! 5. `load` tests whether most of the remaining work moved together.
 //! 6. [`Comparison`] ranks all functions and returns the rows of a [`Report`](flamestore_report::Report).
 
@@ -37,5 +37,5 @@ pub use explanation::{CauseStacks, Explanation, StackSet};
 pub use locator::CauseSite;
 pub use runtime::runtime_work;
 pub use sample_weight::{heap_period, sample_value, usual_period};
-pub use setting::{RunLimit, Runs, Setting};
+pub use setting::{Runs, Setting};
 pub use sides::{Side, Sides};

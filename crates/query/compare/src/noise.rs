@@ -15,7 +15,7 @@ use crate::stacks::{ROOT, Stacks, excess};
 /// The intended probability that a comparison of equal programs names any cause.
 const FALSE_ALARMS: f64 = 0.01;
 /// A key with fewer samples cannot reach the threshold, so it does not count as a test.
-pub(crate) const MIN_TESTED_SAMPLES: f64 = 10.0;
+const MIN_TESTED_SAMPLES: f64 = 10.0;
 /// The weight of the typical dispersion against that of a key itself, in degrees of freedom.
 const TYPICAL_FREEDOM: f64 = 4.0;
 /// The right side counts with at most this multiple of the baseline's dispersion. A regression that begins within its
@@ -323,7 +323,7 @@ impl Noise {
 }
 
 /// Returns the relative change of some stacks that sampling causes in 1 of 20 comparisons. `weight` is the value of a sample.
-pub(crate) fn sampling_error(values: Sides<f64>, weight: f64) -> f64 {
+fn sampling_error(values: Sides<f64>, weight: f64) -> f64 {
     1.96 * (weight / values.before + weight / values.after).sqrt()
 }
 

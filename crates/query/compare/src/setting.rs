@@ -36,16 +36,6 @@ pub enum Runs {
     Perhaps,
     /// They are runs unless the cost has changed, and those stacks have kept their rate.
     Likely,
-    /// They have no duration from which a rate could follow.
-    WithoutDuration,
-    /// They have the frames of a benchmark tool.
-    Benchmark(RunLimit),
-}
-
-/// The limit that ends the run of a benchmark.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum RunLimit {
-    Time,
-    Iterations,
-    Unknown,
+    /// They are known to be runs, or have no duration from which a rate could follow.
+    Yes,
 }

@@ -55,11 +55,8 @@ pub struct Report {
     /// The amounts that add up. They are absent if a side is empty.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub breakdown: Option<Breakdown>,
-    /// A second explanation of two runs, which fits as well as `common` and `rows`. It comes with the warning
-    /// `two-readings`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub other_reading: Option<OtherReading>,
-    /// How to fix the iterations, if the stacks are those of a benchmark tool that runs for a fixed time by default.
+    /// How to fix the iterations, if the sides are [runs that may have a fixed time](findings.md#runs). The rows then show only
+    /// where that time went, and not whether an iteration is slower.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub benchmark_advice: Option<String>,
     /// The right side of the request became the baseline, which is `left` here.
@@ -70,19 +67,10 @@ pub struct Report {
     pub graph: Option<DifferenceGraph>,
 }
 
-/// An explanation of [two runs](findings.md#runs).
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct OtherReading {
-    /// The relative change of the work that it takes as unchanged.
-    pub common: f64,
-    /// Its `slower` and `faster` functions. `limit`, `search` and `functions` do not apply.
-    pub rows: Vec<Row>,
-}
-
 impl Report {
     /// Sets the file of each row. `file_of` returns the file in a label.
     pub fn set_files(&mut self, file_of: impl Fn(&str) -> Option<String>) {
-        for row in self.all_rows() {
+        for row in &mut self.rows {
             row.file = file_of(&row.name);
         }
     }
@@ -94,9 +82,6 @@ impl Report {
             row.endpoint = Some(endpoint);
         }
         self.rows.sort_by_key(|row| !row.kind.is_cause());
-        if let Some(other) = &mut self.other_reading {
-            other.rows.retain(|row| row.name != cause);
-        }
         if let Some(Breakdown { causes, .. }) = &mut self.breakdown {
             causes.iter_mut().filter(|one| one.name == cause).for_each(|one| one.kind = RowKind::Traffic);
             causes.sort_by_key(|one| !one.kind.is_cause());
@@ -105,15 +90,10 @@ impl Report {
 
     /// Changes the names of functions in all fields.
     pub fn rename(&mut self, change: impl Fn(&mut String)) {
-        self.all_rows().flat_map(Row::names).for_each(&change);
+        self.rows.iter_mut().flat_map(Row::names).for_each(&change);
         for cause in self.breakdown.iter_mut().flat_map(|breakdown| &mut breakdown.causes) {
             change(&mut cause.name);
         }
-    }
-
-    fn all_rows(&mut self) -> impl Iterator<Item = &mut Row> {
-        let other_rows = self.other_reading.iter_mut().flat_map(|reading| &mut reading.rows);
-        self.rows.iter_mut().chain(other_rows)
     }
 }
 
@@ -223,8 +203,6 @@ pub enum Warning {
     WarmingUp,
     /// A growth is no cause, because it is time [without a stack](recording.md#frames-in-brackets), or may have come from the start-up.
     Unsampled,
-    /// The runs also fit `otherReading`, so it is undecided which functions have changed.
-    TwoReadings,
     /// The service has counts of requests, but they do not cover both sides, or lack a label that tells them apart.
     UnusedRequests,
     /// A warning of a later version.
@@ -281,7 +259,7 @@ pub struct Row {
     /// The function of a library that the own function of a cause calls.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub call: Option<String>,
-    /// The line that has most of the growth of the first row, if its own function has no name.
+    /// The line that has most of the growth of the first row, if the sides are runs or its own function has no name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source: Option<SourcePosition>,
     /// The span name to which the growth of the first row is confined, or whose requests explain a row of `traffic`.

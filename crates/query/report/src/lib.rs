@@ -16,14 +16,14 @@ pub mod lines;
 pub mod missing_names;
 mod model_schemas;
 pub mod regressions;
+pub mod runs;
 pub mod source;
 pub mod spans;
 pub mod targets;
 pub mod traffic;
 pub mod wording;
 
-pub use comparison::words::{MAX_INSTANCE_RATIO, SumLine, TWO_READINGS, signed};
+pub use comparison::words::{FIXED_TIME, MAX_INSTANCE_RATIO, SumLine, signed};
 pub use comparison::{
-    Amount, Amounts, Breakdown, Call, CauseCost, Conclusion, CostChange, OtherReading, Report, Row, RowKind,
-    SideSummary, Warning,
+    Amount, Amounts, Breakdown, Call, CauseCost, Conclusion, CostChange, Report, Row, RowKind, SideSummary, Warning,
 };

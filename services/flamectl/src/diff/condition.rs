@@ -18,15 +18,15 @@ Conditions of --fail-if:
 With counts of requests, a busier endpoint is not slower, and regression>N% includes a growth of all requests from 20 %.
 If the traffic differs too, and is no likely reason for that growth, the exit code is 9.
 
-Two runs can fit two readings, as with a benchmark of fixed time. If these disagree on a condition, the exit code is 9.
-For regression>N%, it is 9 too if other functions of a run save at least three times as much, or if the runs have a
-fixed time, no --requests, and the verdict does not rest on new or vanished code.
+Two files or finished commands did the same work, so their measured total decides. regression>N% is true if it grew by
+more than N %, and either the slower functions add that much too, or it grew by 20 %, which a machine seldom causes.
+A benchmark of fixed time is judged by the time of an iteration that its tool has printed. Without that, the exit code is 9.
 It is also 9 if the verdict may come from a compiler in the runs, or rests only on Go's scheduler and the kernel.
 If the server has refused profiles of a side, every condition is undecided, and the exit code is 9.
 
 The other conditions compare plain sums, or the means of a gauge, including noise. If the sides were not profiled
 equally long, use only pp.
-For a benchmark on a steady machine, add 'total>N%': it also fails if all functions are slower alike.
+For a benchmark on a steady machine, add 'total>N%': it also fails on a small growth of all functions alike.
 
   CONDITION = VALUE (> | >= | < | <=) NUMBER [UNIT]
   VALUE     = total              the complete profile
@@ -144,6 +144,11 @@ impl Condition {
             return Err(wrong("its limit must be in %"));
         }
         Ok(Condition { text: text.trim().to_owned(), what, is, number, unit })
+    }
+
+    /// Returns whether it is false without a change, and true for a large enough growth.
+    pub(crate) fn is_upper_limit(&self) -> bool {
+        !self.is.holds(0.0, self.number) && self.is.holds(f64::INFINITY, self.number)
     }
 
     pub(crate) fn compares_sums(&self) -> bool {

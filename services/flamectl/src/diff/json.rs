@@ -58,6 +58,11 @@ pub(crate) fn object(
     Ok(object)
 }
 
+/// Returns the results of conditions that were judged without profiles.
+pub(crate) fn conditions(verdicts: &[Verdict]) -> Value {
+    verdicts.iter().map(|verdict| condition(verdict, &ProfileNames(HashSet::new()))).collect()
+}
+
 /// The names that the profiles have for their functions. Some profilers write them in the form of labels.
 struct ProfileNames<'a>(HashSet<Cow<'a, str>>);
 
@@ -98,7 +103,8 @@ mod tests {
     fn the_json_is_as_it_was() {
         let compared = compared();
         let conditions = [Condition::parse("* self>20pp").unwrap(), Condition::parse("total>50%").unwrap()];
-        let verdicts = judge(&conditions, &compared.changes, Ok(&report()), compared.measure()).unwrap();
+        let verdicts =
+            judge(&conditions, &compared.changes, Ok(&report()), &Default::default(), compared.measure()).unwrap();
         golden::check("diff.json", &format!("{:#}\n", object(&compared, None, &verdicts, false).unwrap()));
     }
 

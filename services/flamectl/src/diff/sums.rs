@@ -83,7 +83,9 @@ mod tests {
         let compared = compared();
         let conditions: Vec<_> =
             ["total>10%", "main.work self>0", "main.typo self>1%"].map(|c| Condition::parse(c).unwrap()).into();
-        let verdicts = verdict::judge(&conditions, &compared.changes, Ok(&report()), compared.measure()).unwrap();
+        let verdicts =
+            verdict::judge(&conditions, &compared.changes, Ok(&report()), &Default::default(), compared.measure())
+                .unwrap();
         let mut out = Vec::new();
         write(&mut out, &compared, 0, Paint::OFF).unwrap();
         verdict::write(&mut out, &verdicts, Paint::OFF).unwrap();

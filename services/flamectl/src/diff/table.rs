@@ -4,11 +4,14 @@ use std::io::{self, Write};
 
 use flamestore_model::QuantityKind;
 use flamestore_model::measure::{Column, Gauge, gaps, instances};
-use flamestore_report::{Conclusion, CostChange, Report, Row, RowKind, TWO_READINGS, Warning, signed};
+use flamestore_report::traffic::HOW_TO_COUNT;
+use flamestore_report::{Conclusion, CostChange, FIXED_TIME, Report, Row, RowKind, SumLine, Warning, signed};
 
+use super::runs::FileFacts;
 use crate::columns::{Lines, plain};
 use crate::merged::Selection;
 use crate::paint::Paint;
+use crate::query::MIN_PERCENT;
 
 /// Maximum number of rows within noise in a table with a limit.
 const MAX_NOISE_ROWS: usize = 5;
@@ -24,13 +27,14 @@ pub(crate) fn write(
     out: &mut dyn Write,
     [left, right]: [&Selection; 2],
     report: &Report,
+    files: &FileFacts,
     limit: usize,
     paint: Paint,
 ) -> io::Result<()> {
     let gauge = Gauge::of(&right.profile_type, report.quantity == QuantityKind::Rate);
     writeln!(out, "{}", plain(&right.type_id()))?;
     for (name, selection, side) in [("before", left, report.left), ("after ", right, report.right)] {
-        if let Some(file) = selection.file.as_ref().filter(|_| report.is_of_runs()) {
+        if let Some(file) = selection.file.as_ref().filter(|_| report.is_of_runs() || files.are_runs) {
             writeln!(out, "{name} {}{}", plain(file), side.marks.clause())?;
             continue;
         }
@@ -49,9 +53,9 @@ pub(crate) fn write(
     if let Some(total) = report.total_words(gauge) {
         writeln!(out, "{total}")?;
     }
-    writeln!(out, "{}", result(report))?;
-    for reading in report.readings(|name| plain(name).to_string()).into_iter().flatten() {
-        writeln!(out, "  {reading}")?;
+    writeln!(out, "{}", result(report, files))?;
+    for timing in files.timings(report) {
+        writeln!(out, "{}", plain(&timing.words()))?;
     }
     if report.warnings.contains(&Warning::Truncated) {
         writeln!(
@@ -61,7 +65,36 @@ pub(crate) fn write(
         )?;
     }
     writeln!(out)?;
-    let (mut entries, left_out) = entries(report, limit, gauge);
+    write_functions(out, right, report, files.are_runs, limit, paint)?;
+    caveats(right, report).try_for_each(|caveat| writeln!(out, "{}", paint.faint(caveat)))
+}
+
+/// Returns the limits of a comparison, without the advice that only a service can follow.
+pub(super) fn caveats<'a>(selection: &Selection, report: &'a Report) -> impl Iterator<Item = &'a str> {
+    let is_file = selection.file.is_some();
+    report.caveats().into_iter().filter(move |caveat| !is_file || *caveat != HOW_TO_COUNT)
+}
+
+/// Returns the lines that complete the sum of the first `listed` causes. The heaps of two runs have no load.
+pub(super) fn lines_after(report: &Report, listed: usize, are_runs: bool) -> Vec<SumLine> {
+    let mut lines = report.lines_after(listed);
+    for line in lines.iter_mut().filter(|line| are_runs && line.kind == "load") {
+        line.kind = "alike";
+        line.words = "(everything else)";
+    }
+    lines
+}
+
+pub(super) fn write_functions(
+    out: &mut dyn Write,
+    selection: &Selection,
+    report: &Report,
+    are_runs: bool,
+    limit: usize,
+    paint: Paint,
+) -> io::Result<()> {
+    let gauge = report.gauge(&selection.profile_type);
+    let (mut entries, left_out) = entries(report, are_runs, limit, gauge);
     for costs in entries.iter_mut().filter_map(|entry| entry.costs.as_mut()) {
         *costs = report.shown(*costs);
     }
@@ -81,9 +114,6 @@ pub(crate) fn write(
     if left_out > 0 {
         let hint = if limit == 0 { "-o sums" } else { "--limit 0" };
         writeln!(out, "{}", paint.faint(&format!("… and {left_out} more; {hint} shows all")))?;
-    }
-    for caveat in report.caveats() {
-        writeln!(out, "{}", paint.faint(caveat))?;
     }
     Ok(())
 }
@@ -117,12 +147,14 @@ impl Entry {
 }
 
 /// Returns the causes, the lines that complete their sum, and then other functions. Also counts the rows that are left out.
-fn entries(report: &Report, limit: usize, gauge: Gauge) -> (Vec<Entry>, usize) {
+fn entries(report: &Report, are_runs: bool, limit: usize, gauge: Gauge) -> (Vec<Entry>, usize) {
     let of_kind = |kind: RowKind| report.rows.iter().filter(move |row| row.kind == kind);
     let max_rows = if limit == 0 { usize::MAX } else { limit };
     let causes: Vec<&Row> = report.rows.iter().filter(|row| row.kind.is_in_breakdown()).take(max_rows).collect();
-    let noise = of_kind(RowKind::Noise).take(if limit == 0 { usize::MAX } else { MAX_NOISE_ROWS });
-    let others: Vec<&Row> = of_kind(RowKind::Moved).chain(noise).take(max_rows - causes.len()).collect();
+    let is_shown = |row: &&Row| limit == 0 || 100.0 * row.total.left.share.max(row.total.right.share) >= MIN_PERCENT;
+    let noise = of_kind(RowKind::Noise).filter(is_shown).take(if limit == 0 { usize::MAX } else { MAX_NOISE_ROWS });
+    let others: Vec<&Row> =
+        of_kind(RowKind::Moved).filter(is_shown).chain(noise).take(max_rows - causes.len()).collect();
     let mut listed = causes.len() + others.len();
     let mut entries = Vec::new();
     let mut add_function = |entries: &mut Vec<Entry>, row: &Row| {
@@ -140,7 +172,7 @@ fn entries(report: &Report, limit: usize, gauge: Gauge) -> (Vec<Entry>, usize) {
         }
     };
     causes.iter().for_each(|row| add_function(&mut entries, row));
-    for line in report.lines_after(causes.len()) {
+    for line in lines_after(report, causes.len(), are_runs) {
         entries.push(Entry {
             costs: Some(line.costs),
             kind: line.kind,
@@ -160,9 +192,9 @@ fn names(rows: &[&Row]) -> String {
     if rows.len() > MAX_FOLLOWERS { format!("{named} and {} more", rows.len() - MAX_FOLLOWERS) } else { named }
 }
 
-pub(super) fn result(report: &Report) -> String {
-    if report.other_reading.is_some() {
-        return TWO_READINGS.to_owned();
+pub(super) fn result(report: &Report, files: &FileFacts) -> String {
+    if report.benchmark_advice.is_some() {
+        return FIXED_TIME.to_owned();
     }
     let count = |kind: RowKind| report.rows.iter().filter(|row| row.kind == kind).count();
     let alike = format!("most functions {} alike", if report.common > 0.0 { "grew" } else { "shrank" });
@@ -175,13 +207,14 @@ pub(super) fn result(report: &Report) -> String {
         report.word(RowKind::Faster)
     );
     let why = match report.verdict {
+        Conclusion::Unchanged if report.is_of_runs() => "no function stands out".to_owned(),
         Conclusion::Unchanged | Conclusion::NoData => "no function changed beyond noise".to_owned(),
         Conclusion::GrewAlike | Conclusion::ShrankAlike => alike,
         Conclusion::Changed if report.common == 0.0 => functions,
         Conclusion::Changed => format!("{functions}; besides, {alike} by {}", signed(report.common)),
     };
     let why = report.result_of_requests().unwrap_or(why);
-    if report.is_of_runs() {
+    if report.is_of_runs() || files.are_runs {
         return why;
     }
     let change = signed(report.change.unwrap_or(0.0));
@@ -223,7 +256,7 @@ mod tests {
     fn the_table_shows_causes_before_moves_and_noise() {
         let compared = compared();
         let mut out = Vec::new();
-        write(&mut out, [&compared.left, &compared.right], &report(), 30, Paint::OFF).unwrap();
+        write(&mut out, [&compared.left, &compared.right], &report(), &FileFacts::default(), 30, Paint::OFF).unwrap();
         golden::check("diff.table", &String::from_utf8(out).unwrap());
     }
 
@@ -231,7 +264,7 @@ mod tests {
     fn the_rows_that_follow_from_a_cause_are_below_it() {
         let compared = compared();
         let mut out = Vec::new();
-        write(&mut out, [&compared.left, &compared.right], &report(), 0, Paint::OFF).unwrap();
+        write(&mut out, [&compared.left, &compared.right], &report(), &FileFacts::default(), 0, Paint::OFF).unwrap();
         let text = String::from_utf8(out).unwrap();
         let places =
             ["slower   shop.Price", "follows    copy", "(everything else)", "moved"].map(|part| text.find(part));

@@ -5,14 +5,15 @@ use std::io::{self, Write};
 use flamestore_model::marks::Mark;
 use flamestore_model::measure::{Measure, percent};
 use flamestore_report::traffic::{AllRequests, RequestVerdict};
-use flamestore_report::{OtherReading, Report, Row, RowKind, signed};
+use flamestore_report::{Report, RowKind, signed};
 
 use crate::columns::plain;
 use crate::diff::changes::{Change, Changes, Pair};
 use crate::diff::condition::{Column, Condition, Finding, Unit, What};
-use crate::diff::doubt::{self, Doubt};
+use crate::diff::doubt::Doubt;
 use crate::diff::explained;
-use crate::failure::Failure;
+use crate::diff::runs::{self, FileFacts};
+use crate::failure::{Exit, Failure};
 use crate::paint::Paint;
 
 /// Maximum number of functions in the text of a result.
@@ -20,10 +21,6 @@ const MAX_NAMED: usize = 5;
 
 /// Two percentages that differ by less are equal.
 const ROUNDING: f64 = 1e-6;
-/// A large function must add about this multiple of the noise of the total to be a cause.
-const VISIBLE_NOISES: f64 = 2.0;
-/// Runs whose totals have this much noise have about eight samples.
-const MAX_NOISE: f64 = 1.0;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Outcome {
@@ -33,13 +30,13 @@ pub(crate) enum Outcome {
 }
 
 impl Outcome {
-    fn of(holds: bool) -> Outcome {
+    pub(crate) fn of(holds: bool) -> Outcome {
         if holds { Outcome::Holds } else { Outcome::Passes }
     }
 }
 
 /// The result of a condition.
-#[derive(Debug, PartialEq)]
+#[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Verdict {
     pub(crate) condition: String,
     pub(crate) outcome: Outcome,
@@ -74,6 +71,20 @@ pub(crate) fn write(out: &mut dyn Write, verdicts: &[Verdict], paint: Paint) -> 
     Ok(())
 }
 
+/// A condition that holds wins over one that is undecided.
+pub(crate) fn exit(verdicts: &[Verdict]) -> Result<Exit, Failure> {
+    if verdicts.iter().any(Verdict::holds) {
+        return Ok(Exit::Tripped);
+    }
+    for Verdict { condition, outcome, .. } in verdicts {
+        if let Outcome::Undecided(doubt) = outcome {
+            let why = format!("'{condition}' cannot be judged, because {}. {}", doubt.reason(), doubt.remedy());
+            return Err(Failure::new(Exit::Partial, why));
+        }
+    }
+    Ok(Exit::Done)
+}
+
 /// Formats a change such as `+12.5%`. Returns `new` if the left value is 0, and `=` if the values are equal.
 pub(crate) fn signed_percent(pair: Pair) -> String {
     match pair.change_percent() {
@@ -89,9 +100,13 @@ pub(crate) fn judge(
     conditions: &[Condition],
     changes: &Changes,
     report: Result<&Report, &Failure>,
+    files: &FileFacts,
     measure: Measure,
 ) -> Result<Vec<Verdict>, Failure> {
     let judge = |condition: &Condition| match (&condition.what, report) {
+        (What::Finding(finding), Ok(report)) if runs::applies(report, files) => {
+            Ok(runs::judge(condition, *finding, report, files))
+        }
         (What::Finding(finding), Ok(report)) => Ok(judge_finding(condition, *finding, report)),
         (What::Finding(_), Err(failure)) => {
             let message = format!("--fail-if {:?} needs /api/v1/compare: {failure}", condition.to_string());
@@ -132,7 +147,7 @@ fn pair_of(change: &Change, column: Column) -> Pair {
 
 fn judge_finding(condition: &Condition, finding: Finding, report: &Report) -> Verdict {
     let all_requests = report.requests.as_ref().and_then(|requests| requests.all_requests);
-    let verdict = judge_readings(condition, finding, report);
+    let verdict = judge_functions(condition, finding, report);
     match all_requests.filter(|_| finding == Finding::Regression) {
         Some(all) => with_all_requests(verdict, condition, report, all),
         None => with_cost_of_each(verdict, condition, report),
@@ -162,8 +177,6 @@ fn with_all_requests(verdict: Verdict, condition: &Condition, report: &Report, a
         RequestVerdict::CostMore => {
             let mut found = verdict.found;
             found.extend((outcome == Outcome::Holds).then(|| "total".to_owned()));
-            let fails_run = outcome == Outcome::Holds && report.is_of_runs();
-            let says = if fails_run { format!("{says}. A slower machine looks the same") } else { says };
             Verdict { outcome, found, says, ..verdict }
         }
         RequestVerdict::OtherTraffic if outcome != verdict.outcome => {
@@ -173,49 +186,8 @@ fn with_all_requests(verdict: Verdict, condition: &Condition, report: &Report, a
     }
 }
 
-/// Two readings must agree on a condition.
-fn judge_readings(condition: &Condition, finding: Finding, report: &Report) -> Verdict {
-    let first = judge_reading(condition, finding, report, &report.rows, report.common);
-    let Some(OtherReading { rows, common }) = &report.other_reading else {
-        return if finding == Finding::Cost {
-            first
-        } else {
-            with_noise(with_doubt(first, condition, report), condition, report)
-        };
-    };
-    let second = judge_reading(condition, finding, report, rows, *common);
-    if first.outcome == second.outcome {
-        let verdict = Verdict { says: format!("{}; the other reading agrees", first.says), ..first };
-        return with_doubt(verdict, condition, report);
-    }
-    let holding = if first.outcome == Outcome::Holds { first } else { second };
-    let says = format!("true in only one of the two readings: {}", holding.says);
-    Verdict { outcome: Outcome::Undecided(Doubt::TwoReadings), found: Vec::new(), says, ..holding }
-}
-
-fn with_doubt(verdict: Verdict, condition: &Condition, report: &Report) -> Verdict {
-    let is_over_limit = |percent: f64| condition.is.holds(percent, condition.number);
-    let is_upper_limit = !is_over_limit(0.0) && is_over_limit(f64::INFINITY);
-    let may_doubt = condition.what == What::Finding(Finding::Regression) && is_upper_limit && report.is_of_runs();
-    let Some(doubt) = may_doubt.then(|| doubt::of_regression(report, is_over_limit)).flatten() else { return verdict };
-    let says = format!("{}, but {}", verdict.says, doubt.reason());
-    Verdict { outcome: Outcome::Undecided(doubt), found: Vec::new(), says, ..verdict }
-}
-
-/// Short runs pass with much more than the limit of a condition, so the result says how much.
-fn with_noise(verdict: Verdict, condition: &Condition, report: &Report) -> Verdict {
-    let visible_percent = 100.0 * VISIBLE_NOISES * report.noise;
-    if verdict.outcome != Outcome::Passes || !report.is_of_runs() || visible_percent <= condition.number {
-        return verdict;
-    }
-    if report.noise >= MAX_NOISE {
-        let says = "too few samples to show a change".to_owned();
-        return Verdict { outcome: Outcome::Undecided(Doubt::FewSamples), says, ..verdict };
-    }
-    Verdict { says: format!("{}; runs this short can hide about {visible_percent:.0}%", verdict.says), ..verdict }
-}
-
-fn judge_reading(condition: &Condition, finding: Finding, report: &Report, rows: &[Row], common: f64) -> Verdict {
+fn judge_functions(condition: &Condition, finding: Finding, report: &Report) -> Verdict {
+    let rows = &report.rows;
     let slower: f64 = explained::slower(rows).map(|(_, change)| change).sum();
     let cost = explained::cost(report);
     // Instances that run side by side are taken to have the same load, unless their counts show a smaller growth of a request.
@@ -227,7 +199,7 @@ fn judge_reading(condition: &Condition, finding: Finding, report: &Report, rows:
     let change = signed(report.change.unwrap_or(0.0));
     let of_cost = format!("cost per instance {change}{}", if cost == 0.0 { ", within noise" } else { "" });
     // Unlike the table, a condition must not depend on the load.
-    let load = if common == 0.0 { "" } else { " at equal load" };
+    let load = if report.common == 0.0 { "" } else { " at equal load" };
     let named: Vec<String> = explained::slower(rows)
         .map(|(row, change)| format!("{} (+{change:.2}%{load})", row.path().join(" → ")))
         .collect();
@@ -237,11 +209,7 @@ fn judge_reading(condition: &Condition, finding: Finding, report: &Report, rows:
         (true, true) => of_cost,
         (true, false) => format!("{of_cost}; {word}: {}", listed(&named)),
         (false, true) if report.requests.is_some() => none,
-        (false, true) if report.is_of_runs() && common > 0.0 => format!(
-            "{none}; most grew alike by {}, which may be the machine or a longer recording: 'total>N%' fails on that",
-            signed(common)
-        ),
-        (false, true) if cost > 0.0 && !report.is_of_runs() => format!("{none}; {of_cost}, which may be load"),
+        (false, true) if cost > 0.0 => format!("{none}; {of_cost}, which may be load"),
         (false, true) => none,
         (false, false) => listed(&named),
     };
@@ -304,7 +272,7 @@ fn judge_sums(
 }
 
 /// Joins the first texts, and counts the others.
-fn listed(texts: &[String]) -> String {
+pub(super) fn listed(texts: &[String]) -> String {
     let (named, more) = texts.split_at(texts.len().min(MAX_NAMED));
     named.join(", ") + &if more.is_empty() { String::new() } else { format!(" and {} more", more.len()) }
 }
@@ -317,7 +285,14 @@ mod tests {
     const NANOS: Measure = Measure::Time(1e-9);
 
     fn judge_in(text: &str, report: &Report) -> Result<Verdict, Failure> {
-        Ok(super::judge(&[Condition::parse(text).unwrap()], &compared().changes, Ok(report), NANOS)?.remove(0))
+        Ok(super::judge(
+            &[Condition::parse(text).unwrap()],
+            &compared().changes,
+            Ok(report),
+            &FileFacts::default(),
+            NANOS,
+        )?
+        .remove(0))
     }
 
     fn judge(text: &str) -> Verdict {
@@ -336,76 +311,6 @@ mod tests {
         assert_eq!(holds(0.2, true), [true, true, false]);
         assert_eq!(holds(0.2, false), [false, true, false]);
         assert_eq!(holds(0.08, true), [false; 3]);
-    }
-
-    #[test]
-    fn short_runs_say_what_they_can_hide_and_tiny_ones_are_undecided() {
-        let of_runs = |noise: f64| {
-            let mut report = Report { change: Some(0.0), noise, common: 0.0, rows: Vec::new(), ..report() };
-            report.left.run_seconds = Some(1.0);
-            judge_in("regression>5%", &report).unwrap()
-        };
-        let mut equal = Report { rows: Vec::new(), ..report() };
-        equal.left.run_seconds = Some(1.0);
-        assert!(judge_in("regression<5%", &equal).unwrap().holds());
-        assert_eq!(of_runs(0.02).says, "no function is slower");
-        assert_eq!(of_runs(0.25).says, "no function is slower; runs this short can hide about 50%");
-        assert_eq!([0.25, 1.6].map(|it| of_runs(it).outcome), [Outcome::Passes, Outcome::Undecided(Doubt::FewSamples)]);
-    }
-
-    #[test]
-    fn a_run_that_saves_far_more_than_it_adds_is_undecided() {
-        // A function adds 20 %.
-        let outcomes = |saved: f64| {
-            let mut report = report();
-            report.left.run_seconds = Some(1.0);
-            report.rows.push(Row { kind: RowKind::Faster, change: -saved, ..report.rows[0].clone() });
-            ["regression>5%", "slower>5%"].map(|text| judge_in(text, &report).unwrap().outcome)
-        };
-        assert_eq!(outcomes(0.3), [Outcome::Holds; 2]);
-        assert_eq!(outcomes(0.7), [Outcome::Undecided(Doubt::LargerSaving), Outcome::Holds]);
-    }
-
-    #[test]
-    fn neither_the_compiler_nor_the_scheduler_decides_a_gate() {
-        // A function adds 20 %, if it is slower.
-        let outcome = |name: &str, kind: RowKind, share: f64| {
-            let mut report = Report { noise: 0.0, ..report() };
-            report.left.run_seconds = Some(1.0);
-            let folded = vec!["runtime.mcall".to_owned(), "[kernel]".to_owned()];
-            let mut row = Row { name: name.to_owned(), kind, folded, ..report.rows[0].clone() };
-            row.total.left.share = share;
-            row.total.right.share = share;
-            report.rows = vec![row];
-            judge_in("regression>5%", &report).unwrap().outcome
-        };
-        let compiler = "cmd/compile/internal/ssagen.Compile";
-        assert_eq!(outcome(compiler, RowKind::Slower, 0.1), Outcome::Undecided(Doubt::Build));
-        assert_eq!(outcome(compiler, RowKind::Noise, 0.4), Outcome::Undecided(Doubt::Build));
-        assert_eq!(outcome(compiler, RowKind::Noise, 0.1), Outcome::Passes);
-        for name in ["runtime.goschedImpl", "[kernel]"] {
-            assert_eq!(outcome(name, RowKind::Slower, 0.1), Outcome::Undecided(Doubt::Scheduler));
-        }
-        for name in ["shop::flush", "rustc_hash::hash_bytes"] {
-            assert_eq!(outcome(name, RowKind::Slower, 0.4), Outcome::Holds);
-        }
-    }
-
-    #[test]
-    fn in_a_fixed_time_only_new_or_vanished_code_gives_a_verdict() {
-        let outcome = |change: f64, [before, after]: [f64; 2], total: f64| {
-            let mut report = Report { common: total - change, total_change: Some(total), noise: 0.0, ..report() };
-            report.left.run_seconds = Some(1.0);
-            let kind = if change > 0.0 { RowKind::Slower } else { RowKind::Faster };
-            let costs = flamestore_report::CostChange::new(before, after);
-            report.rows = vec![Row { kind, change, costs, ..report.rows[0].clone() }];
-            judge_in("regression>5%", &report).unwrap().outcome
-        };
-        let undecided = Outcome::Undecided(Doubt::FixedTime);
-        assert_eq!([outcome(0.3, [0.2, 0.4], 0.0), outcome(-0.3, [0.4, 0.2], 0.0)], [undecided; 2]);
-        assert_eq!([outcome(0.3, [0.0, 0.2], 0.0), outcome(-0.3, [0.3, 0.0], 0.0)], [Outcome::Holds, Outcome::Passes]);
-        // The total has followed the cause, also on a faster machine.
-        assert_eq!([outcome(0.3, [0.2, 0.4], 0.2), outcome(-0.3, [0.4, 0.2], -0.3)], [Outcome::Holds, Outcome::Passes]);
     }
 
     #[test]

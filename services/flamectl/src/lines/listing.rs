@@ -23,7 +23,9 @@ impl Listing<'_> {
         let Listing { report, paint, .. } = *self;
         writeln!(out, "{}total {}", selection.heading(), self.show(report.total))?;
         for build in &report.builds {
-            writeln!(out, "\n{}", paint.head(&plain(&self.title(build))))?;
+            // The service of a file is made up.
+            let title = if selection.file.is_some() { report.function.clone() } else { self.title(build) };
+            writeln!(out, "\n{}", paint.head(&plain(&title)))?;
             let part = |value| format!("{} ({:.2}%)", self.show(value), percent(value, report.total));
             writeln!(out, "self {}, total {}", part(build.own), part(build.total))?;
             for (file, text) in build.files.iter().zip(&build.texts).filter(|(file, _)| !file.lines.is_empty()) {

@@ -1,5 +1,6 @@
 //! Pushes files to a private server.
 
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::io;
 use std::path::Path;
@@ -7,9 +8,10 @@ use std::path::Path;
 use flamestore_model::MillisRange;
 use flamestore_model::time::{MILLISECOND_NANOS, MINUTE_MS};
 use flamestore_proto::types::v1::{GetProfileStatsRequest, GetProfileStatsResponse};
+use flamestore_report::runs::RunKind;
 
-use super::PrivateServer;
 use super::processes::{Placed, place};
+use super::{PrivateServer, WorkOptions};
 use crate::client::Client;
 use crate::columns::plain;
 use crate::failure::Failure;
@@ -38,6 +40,9 @@ pub(crate) struct Loaded {
     pub(crate) duration_ms: i64,
     /// The one that was asked for, or that suits the file. `None` is the default of services.
     pub(crate) profile_type: Option<String>,
+    pub(crate) kind: RunKind,
+    /// See [`crate::run_note::RunNote::iteration_nanos`].
+    pub(crate) iteration_nanos: BTreeMap<String, f64>,
 }
 
 /// The sides get consecutive recent times. Their range is three times as long, so that short ones count as runs.
@@ -47,12 +52,18 @@ pub(crate) fn load(
     layout: Layout,
     asked_type: Option<&str>,
     options: &FileOptions,
-    requests: &[i64],
+    work: WorkOptions,
 ) -> Result<Vec<Loaded>, Failure> {
     let mut files = Vec::new();
     for (at, name) in names.iter().enumerate() {
         let path = readable_twice(name, &server.folder.join(format!("input-{at}")))?;
-        files.push(LocalFile::read(name, path, asked_type, options)?.with_requests(requests.get(at).copied()));
+        files.push(LocalFile::read(name, path, asked_type, options)?);
+    }
+    if let (Layout::Sides, [before, after]) = (layout, &mut files[..])
+        && let Some([left, right]) = work.counts(before, after)
+    {
+        before.set_requests(left);
+        after.set_requests(right);
     }
     check_same_unit(&files)?;
     let sides = Vec::from_iter(files.chunks(if layout == Layout::Merged { files.len() } else { 1 }));
@@ -73,6 +84,7 @@ pub(crate) fn load(
         let placed = place(side);
         for Placed { file, labels: own_labels, offset_ms } in &placed {
             let mut labels = Vec::from_iter(version.map(|side| ("version".to_owned(), side.to_owned())));
+            labels.extend(version.map(|_| work.kind_of(file).label()));
             labels.extend_from_slice(own_labels);
             for note in file.push(&client, &service, labels, start_ms + offset_ms)? {
                 note!("flamectl: {}", plain(&note));
@@ -99,7 +111,15 @@ pub(crate) fn load(
             1 => file.name.clone(),
             count => format!("{count} files from {}", file.name),
         };
-        loaded.push(Loaded { name, selector, range, duration_ms: length_of(side) - GAP_MS, profile_type });
+        loaded.push(Loaded {
+            name,
+            selector,
+            range,
+            duration_ms: length_of(side) - GAP_MS,
+            profile_type,
+            kind: work.kind_of(file),
+            iteration_nanos: file.note.as_ref().map(|note| note.iteration_nanos.clone()).unwrap_or_default(),
+        });
     }
     if let [before, after] = &loaded[..]
         && before.profile_type != after.profile_type

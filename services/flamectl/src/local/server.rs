@@ -34,10 +34,9 @@ const MAX_READY_POLLS: u32 = 12_000;
 const TIMEOUT: Duration = Duration::from_secs(600);
 
 /// The limits that protect a shared server are off. Paths are relative to the folder.
-const FLAGS: [&str; 21] = [
+const FLAGS: [&str; 20] = [
     "-server.attached=true",
     "-server.http-listen-address=127.0.0.1",
-    "-server.http-listen-port=0",
     "-server.grpc-listen-address=127.0.0.1",
     "-server.grpc-listen-port=0",
     "-auth.file=credentials.yaml",
@@ -95,6 +94,11 @@ pub(crate) fn find_program() -> Result<PathBuf, Failure> {
 impl PrivateServer {
     /// The server reads source text from `source_folder`.
     pub(crate) fn start(source_folder: Option<&Path>) -> Result<PrivateServer, Failure> {
+        PrivateServer::start_at(0, source_folder)
+    }
+
+    /// With the port 0, the system chooses one.
+    pub(crate) fn start_at(port: u16, source_folder: Option<&Path>) -> Result<PrivateServer, Failure> {
         let program = find_program()?;
         remove_abandoned_folders();
         let token = new_token().map_err(|error| Failure::new(Exit::File, error.to_string()))?;
@@ -105,6 +109,7 @@ impl PrivateServer {
         let prefix = format!("/local-{}", std::process::id());
         let mut command = Command::new(&program);
         command.args(FLAGS).args([format!("-server.path-prefix={prefix}"), format!("-api.base-url={prefix}")]);
+        command.arg(format!("-server.http-listen-port={port}"));
         if let Some(folder) = source_folder {
             command.arg(format!("-source.local-dir={}", folder.display())).arg("-source.installed-libraries=true");
         }

@@ -10,6 +10,7 @@ use flamestore_formats::{Assumed, Format};
 use flamestore_model::senders::USUAL_DURATION_MS;
 use flamestore_model::time::MILLISECOND_NANOS;
 use flamestore_pprof::counters::{Counters, vdso_address};
+use flamestore_report::runs::RunKind;
 use indicatif::ProgressBar;
 
 use super::convert::Converted;
@@ -20,15 +21,18 @@ use super::{MAX_FILE_BYTES, Push, START_BYTES, open, push_one, request};
 use crate::client::Client;
 use crate::debuginfo::{UnnamedBinary, unnamed_binaries};
 use crate::failure::Failure;
+use crate::run_note::RunNote;
 use crate::times;
 
 const DIFF_BASE_LABEL: &str = "pprof::base";
 /// The start of the comment in a pprof that was saved from a partial answer.
 const INCOMPLETE: &[u8] = b"incomplete: lacks ";
-const HEADING: &str = "Options for files";
+/// The benchmark tools of Node.js run for a fixed time. Only the paths of their frames name them.
+const FOLDERS_OF_FIXED_TIME: [&str; 3] = ["node_modules/tinybench/", "node_modules/mitata/", "node_modules/benchmark/"];
+pub(crate) const HEADING: &str = "Options for files";
 
 /// The facts that a file may lack.
-#[derive(Debug, Clone, Args)]
+#[derive(Debug, Clone, Default, Args)]
 pub(crate) struct FileOptions {
     /// Format of the files, as for `push`.
     #[arg(long, value_enum, default_value = "auto", help_heading = HEADING, hide_possible_values = true)]
@@ -54,6 +58,8 @@ pub(crate) struct LocalFile {
     pub(crate) default_sample_type: String,
     pub(crate) binaries: BTreeSet<UnnamedBinary>,
     pub(crate) assumed: Assumed,
+    pub(crate) note: Option<RunNote>,
+    has_fixed_time: bool,
     snapshot: Option<GoSnapshot>,
     /// Whether `pprof -diff_base` has written it.
     is_difference: bool,
@@ -102,6 +108,8 @@ impl LocalFile {
             default_sample_type: String::new(),
             binaries: BTreeSet::new(),
             assumed: Assumed::default(),
+            note: None,
+            has_fixed_time: false,
             snapshot: None,
             is_difference: false,
             is_incomplete: false,
@@ -127,6 +135,9 @@ impl LocalFile {
             file.binaries.extend(unnamed_binaries(&profile));
             file.is_difference |= profile.labels.iter().any(|label| profile.str(label.key) == DIFF_BASE_LABEL);
             file.is_incomplete |= profile.text.windows(INCOMPLETE.len()).any(|text| text == INCOMPLETE);
+            file.note = file.note.or_else(|| RunNote::find(&profile.text));
+            let mut paths = profile.functions.iter().map(|function| profile.str(function.filename));
+            file.has_fixed_time |= paths.any(|path| FOLDERS_OF_FIXED_TIME.iter().any(|folder| path.contains(folder)));
             let is_of_goroutines = profile.sample_types.iter().any(|column| profile.str(column.kind) == "goroutine");
             let is_snapshot = file.assumed.cumulative || (is_of_goroutines && profile.duration_nanos == 0);
             file.snapshot = is_snapshot.then(|| GoSnapshot {
@@ -161,14 +172,21 @@ impl LocalFile {
         })
     }
 
+    /// A file is a whole run, unless it says otherwise.
+    pub(crate) fn run_kind(&self) -> RunKind {
+        match self.note.as_ref().map_or(RunKind::Whole, |note| note.kind) {
+            RunKind::Whole if self.has_fixed_time => RunKind::FixedTime,
+            kind => kind,
+        }
+    }
+
     pub(crate) fn base_name(&self) -> &str {
         self.name.rsplit('/').next().unwrap_or_default()
     }
 
     /// Sets the number of requests that is pushed with the file.
-    pub(crate) fn with_requests(mut self, requests: Option<i64>) -> LocalFile {
-        self.args.requests = requests;
-        self
+    pub(crate) fn set_requests(&mut self, requests: i64) {
+        self.args.requests = Some(requests);
     }
 
     /// Returns notes about what was assumed or left out.

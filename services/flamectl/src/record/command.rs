@@ -7,7 +7,7 @@
 use std::ffi::OsString;
 use std::io;
 use std::os::unix::process::{CommandExt, ExitStatusExt};
-use std::process::{Child, Command, ExitStatus, exit};
+use std::process::{Child, Command, ExitStatus, Stdio, exit};
 use std::thread;
 use std::time::Duration;
 
@@ -20,12 +20,14 @@ use signal_hook::iterator::SignalsInfo;
 use signal_hook::iterator::exfiltrator::WithRawSiginfo;
 use signal_hook::low_level::emulate_default_handler;
 
+use super::printed::Printed;
 use super::system::{OWN_PROGRAM, adopt_orphans, ignored_signals, is_from_kernel};
 use super::{POLL, say};
 use crate::failure::Failure;
 
 /// Lets the waiting copy execute the command.
 const START: Signal = Signal::SIGCONT;
+const REQUESTS_TO_END: [i32; 4] = [SIGHUP, SIGINT, SIGQUIT, SIGTERM];
 
 /// Execute a command after SIGCONT, which the caller has blocked.
 #[derive(Debug, Args)]
@@ -63,18 +65,25 @@ impl Signals {
 
     /// Whether a request to end has arrived since the last call.
     pub(super) fn has_any(&mut self) -> bool {
-        self.0.pending().filter(|info| [SIGHUP, SIGINT, SIGQUIT, SIGTERM].contains(&info.si_signo)).count() > 0
+        self.0.pending().filter(|info| REQUESTS_TO_END.contains(&info.si_signo)).count() > 0
     }
 }
 
 pub(super) struct Launched {
     child: Child,
+    pub(super) printed: Option<Printed>,
+    /// Whether flamectl was asked to end while the command ran.
+    pub(super) is_interrupted: bool,
     _first_recording: Option<FirstRecording>,
 }
 
 impl Launched {
     /// Returns a process that waits for [`Launched::run`], or `None` if the command is empty.
-    pub(super) fn prepare(command: &[OsString], target: &Target) -> Result<Option<Launched>, Failure> {
+    pub(super) fn prepare(
+        command: &[OsString],
+        target: &Target,
+        reads_output: bool,
+    ) -> Result<Option<Launched>, Failure> {
         let Some((program, arguments)) = command.split_first() else { return Ok(None) };
         // The processes of a daemon then stay descendants of flamectl.
         adopt_orphans();
@@ -83,16 +92,20 @@ impl Launched {
         let options = first_recording.iter().flat_map(|recording| &recording.options);
         let arguments = Vec::from_iter(options.chain(arguments).cloned());
         add_with_map_options(copy.arg0("flamectl").args(["record-exec", "--"]), program, &arguments);
+        if reads_output {
+            copy.stdout(Stdio::piped());
+        }
         // The copy inherits the mask, so it cannot miss the signal.
         let start = SigSet::from_iter([START]);
         let _ = start.thread_block();
         let child = copy.spawn();
         let _ = start.thread_unblock();
-        let child = child.map_err(|error| Failure::file(OWN_PROGRAM, &error))?;
+        let mut child = child.map_err(|error| Failure::file(OWN_PROGRAM, &error))?;
         while Stat::of(child.id()).is_some_and(|stat| matches!(stat.state, 'R' | 'D')) {
             thread::sleep(Duration::from_millis(1));
         }
-        Ok(Some(Launched { child, _first_recording: first_recording }))
+        let printed = child.stdout.take().map(Printed::pass_on);
+        Ok(Some(Launched { child, printed, is_interrupted: false, _first_recording: first_recording }))
     }
 
     pub(super) fn pid(&self) -> u32 {
@@ -104,9 +117,12 @@ impl Launched {
         let pid = Pid::from_raw(self.pid().cast_signed());
         kill(pid, START)?;
         loop {
-            // The terminal has sent its keys and its size to the command, too. Its hangup reaches only the leader of a session.
-            for info in signals.0.pending().filter(|info| !is_from_kernel(info) || info.si_signo == SIGHUP) {
-                let _ = kill(pid, Signal::try_from(info.si_signo).ok());
+            for info in signals.0.pending() {
+                self.is_interrupted |= REQUESTS_TO_END.contains(&info.si_signo);
+                // The terminal has sent its keys and its size to the command, too. Its hangup reaches only the leader of a session.
+                if !is_from_kernel(&info) || info.si_signo == SIGHUP {
+                    let _ = kill(pid, Signal::try_from(info.si_signo).ok());
+                }
             }
             let has_exited = Stat::of(self.pid()).map(|stat| stat.has_exited());
             if has_exited == Some(true) || (has_exited.is_none() && self.child.try_wait()?.is_some()) {

@@ -9,6 +9,7 @@ use super::{Record, say, sink};
 use crate::cli::Connection;
 use crate::client::Client;
 use crate::failure::{Exit, Failure};
+use crate::run_note::RunNote;
 use crate::{debuginfo, links, local, open};
 
 /// The links of a recording begin and end this much beside it.
@@ -68,7 +69,7 @@ impl<'a> Destination<'a> {
     }
 
     /// With `--open`, it returns only after a failure.
-    pub(super) fn finish(mut self, status: &Status, range: MillisRange) -> Result<Exit, Failure> {
+    pub(super) fn finish(mut self, status: &Status, range: MillisRange, note: &RunNote) -> Result<Exit, Failure> {
         let &Status { pushed, dropped, .. } = status;
         if pushed == 0 && dropped == 0 {
             return Err(match self.file.filter(|file| file.path.is_file()) {
@@ -91,7 +92,7 @@ impl<'a> Destination<'a> {
         }
         if let (Some(file), [first, others @ ..]) = (self.file.take(), undelivered) {
             let path = file.path;
-            file.write(first, self.selector.clone(), range)
+            file.write(first, self.selector.clone(), range, note)
                 .or_else(|failure| self.save(&profiles, range).and(Err(failure)))?;
             say(&format!("wrote {}", path.display()));
             undelivered = others;

@@ -18,6 +18,7 @@ use flate2::write::GzEncoder;
 use crate::ending::{self, Ending};
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
+use crate::run_note::RunNote;
 use crate::{answer, merged, query, times};
 
 /// A longer recording is shown as one profile.
@@ -95,7 +96,13 @@ impl<'a> OutputFile<'a> {
         Ok(OutputFile { path, output: Output::open(Some(path))? })
     }
 
-    pub(super) fn write(mut self, profile: &Recorded, selector: String, range: MillisRange) -> Result<(), Failure> {
+    pub(super) fn write(
+        mut self,
+        profile: &Recorded,
+        selector: String,
+        range: MillisRange,
+        note: &RunNote,
+    ) -> Result<(), Failure> {
         let stacks = |labels: Option<&TreeLabels>| {
             let (profile_type, tree) = merged::most_useful_stacks(kind_of(profile), &profile.pprof, labels)?;
             let samples = Default::default();
@@ -106,7 +113,7 @@ impl<'a> OutputFile<'a> {
         match Ending::of(self.path) {
             Some(Ending::Svg) => query::svg::write(&mut self.output, &stacks(Some(&TreeLabels::default()))?, None)?,
             Some(Ending::Collapsed) => write_folded(&mut self.output, &stacks(None)?)?,
-            _ => self.output.write_all(&profile.pprof)?,
+            _ => self.output.write_all(&note.added_to(&profile.pprof)?)?,
         }
         self.output.finish()
     }

@@ -180,7 +180,10 @@ export interface Commits {
  * [Idle time](quantities.md#instances-and-gaps) counts as zero.
  */
 export interface ComparisonReport {
-  /** How to fix the iterations, if the stacks are those of a benchmark tool that runs for a fixed time by default. */
+  /**
+   * How to fix the iterations, if the sides are [runs that may have a fixed time](findings.md#runs). The rows then show only
+   * where that time went, and not whether an iteration is slower.
+   */
   benchmarkAdvice?: string;
   /** The amounts that add up. They are absent if a side is empty. */
   breakdown?: Breakdown;
@@ -202,11 +205,6 @@ export interface ComparisonReport {
   matched: number;
   /** A `change` up to this size is noise. */
   noise: number;
-  /**
-   * A second explanation of two runs, which fits as well as `common` and `rows`. It comes with the warning
-   * `two-readings`.
-   */
-  otherReading?: OtherReading;
   profileType: string;
   /** `rate` is the unit per second, and `level` is a gauge. */
   quantity: 'rate' | 'level';
@@ -282,7 +280,7 @@ export interface ComparisonRow {
   related: string | null;
   /** The stacks that end in the function. */
   self: Amounts;
-  /** The line that has most of the growth of the first row, if its own function has no name. */
+  /** The line that has most of the growth of the first row, if the sides are runs or its own function has no name. */
   source?: SourcePosition;
   /** The stacks that contain the function. Recursion counts once. */
   total: Amounts;
@@ -295,11 +293,10 @@ export interface ComparisonRow {
  * `truncated`: Some frames [did not fit into memory](findings.md#limits-of-comparisons) and count as their callers.
  * `warming-up`: The right side is shorter than 30 minutes and has more JIT compilation, which is then no cause.
  * `unsampled`: A growth is no cause, because it is time [without a stack](recording.md#frames-in-brackets), or may have come from the start-up.
- * `two-readings`: The runs also fit `otherReading`, so it is undecided which functions have changed.
  * `unused-requests`: The service has counts of requests, but they do not cover both sides, or lack a label that tells them apart.
  * `unknown`: A warning of a later version.
  */
-export type ComparisonWarning = 'left-incomplete' | 'right-incomplete' | 'unequal-sides' | 'truncated' | 'warming-up' | 'unsampled' | 'two-readings' | 'unused-requests' | 'unknown';
+export type ComparisonWarning = 'left-incomplete' | 'right-incomplete' | 'unequal-sides' | 'truncated' | 'warming-up' | 'unsampled' | 'unused-requests' | 'unknown';
 
 /**
  * `changed`: Some function is slower or faster.
@@ -663,14 +660,6 @@ export interface NameOrigin {
   name: string;
   /** The sum of the stacks with this name and origin. */
   total: number;
-}
-
-/** An explanation of [two runs](findings.md#runs). */
-export interface OtherReading {
-  /** The relative change of the work that it takes as unchanged. */
-  common: number;
-  /** Its `slower` and `faster` functions. `limit`, `search` and `functions` do not apply. */
-  rows: ComparisonRow[];
 }
 
 /** The [price](../using/advice.md#prices) of one core or one byte. */

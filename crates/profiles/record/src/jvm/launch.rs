@@ -49,7 +49,7 @@ pub struct FirstRecording {
 impl FirstRecording {
     /// Returns `None` unless the command is a JVM that is known to accept the options. Any other one would refuse to start.
     pub fn of(program: &OsStr, arguments: &[OsString], target: &Target) -> Option<FirstRecording> {
-        let period = format!("{}ms", period_millis(&CpuBudget::new(target.cpu_budget)));
+        let period = format!("{}ms", period_millis(&CpuBudget::new(target.cpu_budget, target.sample_rate)));
         let mut settings = String::new();
         for (_, event, key, value) in events(&period).into_iter().filter(|(kind, ..)| target.wants(*kind)) {
             settings += &format!(",+{event}#enabled=true,+{event}#stackTrace=true,+{event}#{key}={value}");

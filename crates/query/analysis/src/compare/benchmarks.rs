@@ -1,9 +1,22 @@
 //! Recognises the benchmark tools that run for a fixed time by default. Slower code then does fewer iterations, and can look unchanged.
 
-use flamestore_compare::RunLimit;
 use flamestore_flamegraph::Tree;
 use flamestore_model::frame::without_position;
+use flamestore_report::runs::RunKind;
 use foldhash::HashMap;
+
+/// If the frames do not tell what ends a run, one that needs less than this part of the baseline had no fixed time.
+const MIN_PART_IN_FIXED_TIME: f64 = 1.0 / 3.0;
+const ADVICE_FOR_ANY_TOOL: &str = "The benchmark runs for a fixed time by default, which can hide slower code. Give both runs \
+    the same number of iterations.";
+
+/// The limit that ends the run of a benchmark.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum RunLimit {
+    Time,
+    Iterations,
+    Unknown,
+}
 
 struct Tool {
     /// The name of one of its frames contains this.
@@ -16,11 +29,11 @@ struct Tool {
 /// The tool that has run a program.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Benchmark {
-    pub(super) limit: RunLimit,
+    limit: RunLimit,
     advice: &'static str,
 }
 
-const TOOLS: [Tool; 4] = [
+const TOOLS: [Tool; 5] = [
     Tool {
         marker: "testing.(*B).",
         limits: &[],
@@ -50,6 +63,7 @@ const TOOLS: [Tool; 4] = [
         advice: "Criterion runs for a fixed time, which can hide slower code. Profile a test or a program that does a \
                  fixed number of iterations instead.",
     },
+    Tool { marker: "benchmark::internal::BenchmarkRunner", limits: &[], advice: ADVICE_FOR_ANY_TOOL },
 ];
 
 impl Benchmark {
@@ -66,11 +80,23 @@ impl Benchmark {
     pub(super) fn and(self, other: Benchmark) -> Benchmark {
         Benchmark { limit: shared(self.limit, other.limit), ..self }
     }
+}
 
-    /// Returns how to fix the iterations, unless they are fixed.
-    pub(super) fn advice(self) -> Option<&'static str> {
-        (self.limit != RunLimit::Iterations).then_some(self.advice)
+/// Returns how to fix the iterations, if two runs may have a fixed time. `ratio` is that of their totals.
+pub(super) fn advice(benchmark: Option<Benchmark>, kinds: [Option<RunKind>; 2], ratio: f64) -> Option<&'static str> {
+    if kinds == [Some(RunKind::FixedWork); 2] {
+        return None;
     }
+    if kinds.contains(&Some(RunKind::FixedTime)) {
+        return Some(benchmark.map_or(ADVICE_FOR_ANY_TOOL, |benchmark| benchmark.advice));
+    }
+    let Benchmark { limit, advice } = benchmark?;
+    let may_have_fixed_time = match limit {
+        RunLimit::Time => true,
+        RunLimit::Iterations => false,
+        RunLimit::Unknown => ratio >= MIN_PART_IN_FIXED_TIME,
+    };
+    may_have_fixed_time.then_some(advice)
 }
 
 fn shared(a: RunLimit, b: RunLimit) -> RunLimit {

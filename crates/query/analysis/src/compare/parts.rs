@@ -8,6 +8,7 @@ use flamestore_flamegraph::quantity::{Quantities, QuantityOptions, QuantitySerie
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::time::{DAY_MS, HOUR_MS, MINUTE_MS};
 use flamestore_model::{Fault, LabelSet, Matcher, TimeRange, TreeQuery, value_of};
+use flamestore_report::runs::{RUN_LABEL, RunKind};
 
 use crate::confined::has_endpoints;
 use crate::instances::{instance_label, splits_processes};
@@ -62,16 +63,20 @@ pub(super) struct SideLabels {
     pub(super) instance: Option<String>,
     pub(super) has_endpoints: bool,
     pub(super) warms_up_slowly: bool,
+    /// `None` unless all series have the same one.
+    pub(super) run: Option<RunKind>,
 }
 
 impl SideLabels {
     fn of(series: &[LabelSet]) -> SideLabels {
         let services = BTreeSet::from_iter(series.iter().filter_map(|labels| value_of(labels, SERVICE_NAME)));
+        let runs = BTreeSet::from_iter(series.iter().map(|labels| value_of(labels, RUN_LABEL)));
         SideLabels {
             service: if services.len() == 1 { services.into_iter().collect() } else { String::new() },
             instance: instance_label(series, &[]),
             has_endpoints: has_endpoints(series),
             warms_up_slowly: warms_up_slowly(series),
+            run: if runs.len() == 1 { runs.into_iter().flatten().find_map(RunKind::parse) } else { None },
         }
     }
 }

@@ -4,6 +4,7 @@ use flamestore_compare::{STEADIER, Sides};
 use flamestore_model::meaning::is_waiting;
 use flamestore_model::meaning::table::REQUESTS;
 use flamestore_model::{Fault, QuantityKind};
+use flamestore_report::traffic::RequestVerdict;
 use flamestore_report::{Conclusion, Report, Row, RowKind, Warning};
 use futures::{StreamExt, TryStreamExt};
 
@@ -79,6 +80,7 @@ impl Session {
         right: &Parts,
         request: &CompareRequest,
     ) -> Result<(), Fault> {
+        let are_stated = counts.are_of_runs();
         let (stored, traffic) = match counts {
             Counts::Absent => return Ok(()),
             Counts::Unused => {
@@ -108,7 +110,12 @@ impl Session {
             is_of_runs: report.is_of_runs(),
             warms_up_slowly: right.labels.warms_up_slowly || report.warnings.contains(&Warning::WarmingUp),
         };
-        report.requests = Some(self.judge_traffic(stored.as_ref(), &traffic, circumstances).await?);
+        let mut requests = self.judge_traffic(stored.as_ref(), &traffic, circumstances).await?;
+        // Stated counts are the load, so no other traffic can be the reason.
+        if are_stated && let Some(all) = &mut requests.all_requests {
+            all.verdict = RequestVerdict::CostMore;
+        }
+        report.requests = Some(requests);
         Ok(())
     }
 }

@@ -43,12 +43,13 @@ impl Search<'_> {
         false
     }
 
-    /// Records the dominant functions of a level that has changed, and returns whether it has some. They are compared
-    /// with a constant level, which is added to the root.
+    /// Records the dominant functions of a level that has changed, and returns whether it has some.
     pub(super) fn remove_dominant(&mut self) -> bool {
-        if !self.noise.compares_amounts || !self.lacks_reference() {
-            return false;
-        }
+        self.noise.compares_amounts && self.lacks_reference() && self.remove_dominant_functions()
+    }
+
+    /// Compares the dominant functions with constant stacks, which are added to the root. Returns whether one has changed.
+    pub(super) fn remove_dominant_functions(&mut self) -> bool {
         let constant = self.constant_reference();
         let candidate = |search: &Self, function: u32| {
             let key = search.keys.total(function);

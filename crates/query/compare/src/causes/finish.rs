@@ -101,7 +101,6 @@ impl Search<'_> {
             scale,
             rest: of_load.iter().map(|sums| sums.values()).collect(),
             background: self.background + self.whole().without(rest).before,
-            is_load_known: false,
             explained,
             tests,
         }

@@ -11,7 +11,7 @@ pub(crate) const MIN_PART: f64 = 0.1;
 /// request mix rarely does that.
 const MAX_REMAINING: f64 = 0.75;
 /// The squared z-score of their change.
-pub(super) const MIN_EVIDENCE: f64 = 4.0;
+const MIN_EVIDENCE: f64 = 4.0;
 
 /// An attribution, with its own function if both sides have that.
 struct Owned<'a> {

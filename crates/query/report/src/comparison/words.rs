@@ -11,11 +11,8 @@ use crate::traffic::{HOW_TO_COUNT, HOW_TO_COUNT_ENDPOINTS, RequestVerdict, SAME_
 /// Numbers of instances differ if their ratio is larger.
 pub const MAX_INSTANCE_RATIO: f64 = 1.05;
 
-/// Maximum number of functions in the sentence of a reading.
-const MAX_NAMED: usize = 3;
-
-/// The result of a comparison that has another reading.
-pub const TWO_READINGS: &str = "undecided: the runs fit two readings, and the table shows the first";
+/// The result of a comparison that has [`Report::benchmark_advice`].
+pub const FIXED_TIME: &str = "the runs may have a fixed time, so the profiles show only where that time went";
 
 /// A line of a comparison that is no function.
 pub struct SumLine {
@@ -90,11 +87,11 @@ impl Report {
     }
 
     pub fn word(&self, kind: RowKind) -> &'static str {
-        let is_level = self.quantity == QuantityKind::Level;
+        let has_no_speed = self.quantity == QuantityKind::Level || self.benchmark_advice.is_some();
         let waits = || ProfileType::parse(&self.profile_type).is_ok_and(|it| is_waiting(&it));
         match kind {
-            RowKind::Slower if is_level => "grew",
-            RowKind::Faster if is_level => "shrank",
+            RowKind::Slower if has_no_speed => "grew",
+            RowKind::Faster if has_no_speed => "shrank",
             RowKind::Slower if waits() => "waited more",
             RowKind::Faster if waits() => "waited less",
             RowKind::Slower => "slower",
@@ -128,41 +125,9 @@ impl Report {
         lines
     }
 
-    /// Returns a sentence for each of two readings that fit equally well. `shown` formats the name of a function.
-    pub fn readings(&self, shown: impl Fn(&str) -> String) -> Option<[String; 2]> {
-        let other = self.other_reading.as_ref()?;
-        let first = self.reading(&self.rows, self.common, &shown);
-        let second = self.reading(&other.rows, other.common, &shown);
-        Some([format!("Either {first}."), format!("Or {second}.")])
-    }
-
-    fn reading(&self, rows: &[Row], common: f64, shown: impl Fn(&str) -> String) -> String {
-        let causes = Vec::from_iter(rows.iter().filter(|row| row.kind.is_cause()));
-        let mut clauses = Vec::new();
-        for row in causes.iter().take(MAX_NAMED) {
-            let path = Vec::from_iter(row.path().into_iter().map(&shown)).join(" → ");
-            clauses.push(format!("{path} is {} ({})", self.word(row.kind), signed(row.change)));
-        }
-        match causes.len() {
-            0 => clauses.push("no function changed".to_owned()),
-            count if count > MAX_NAMED => clauses.push(format!("{} more functions changed", count - MAX_NAMED)),
-            _ => {}
-        }
-        let work = match common {
-            0.0 => "the same work".to_owned(),
-            _ => format!("{:.0}% {} work", 100.0 * common.abs(), if common > 0.0 { "more" } else { "less" }),
-        };
-        format!("{}, and the second run did {work}", clauses.join(", "))
-    }
-
     /// Returns the limits of the comparison.
     pub fn caveats(&self) -> Vec<&str> {
         let mut caveats = Vec::from_iter(self.benchmark_advice.as_deref());
-        if self.other_reading.is_some() && caveats.is_empty() {
-            caveats.push(
-                "If the runs have a fixed time, give both the same number of iterations instead, and compare again.",
-            );
-        }
         if self.warnings.contains(&Warning::WarmingUp) {
             caveats.push(
                 "The runtime compiles more than before, as it does after a start. That is not counted as a cause.",
@@ -194,7 +159,7 @@ impl Report {
     fn caveats_on_calls(&self) -> Vec<&'static str> {
         const CALLS: &str = "Profiles do not count calls: a slower function has more calls, or slower ones.";
         match &self.requests {
-            None if self.warnings.contains(&Warning::UnusedRequests) => vec![CALLS],
+            None if self.is_of_runs() || self.warnings.contains(&Warning::UnusedRequests) => vec![CALLS],
             None => vec![CALLS, HOW_TO_COUNT],
             Some(requests) if !requests.knows_endpoints && !self.is_of_runs() => vec![CALLS, HOW_TO_COUNT_ENDPOINTS],
             Some(_) => Vec::new(),
@@ -225,12 +190,8 @@ impl Report {
             (_, true) if self.do_all_requests_cost_more() => "(requests cost more: most functions grew alike)",
             (_, true) if has_such_requests => "(more requests: most functions grew alike)",
             (_, false) if has_such_requests => "(fewer requests: most functions shrank alike)",
-            (_, true) if self.is_of_runs() => {
-                "(more iterations, a longer recording or a slower machine: most functions grew alike)"
-            }
-            (_, false) if self.is_of_runs() => {
-                "(fewer iterations, a shorter recording or a faster machine: most functions shrank alike)"
-            }
+            (_, true) if self.is_of_runs() => "(most functions grew alike, as on a slower machine)",
+            (_, false) if self.is_of_runs() => "(most functions shrank alike, as on a faster machine)",
             (QuantityKind::Rate, true) if is_spread => "(the load is spread over fewer instances)",
             (QuantityKind::Rate, false) if is_spread => "(the load is spread over more instances)",
             (QuantityKind::Rate, true) => "(more load, or a slower machine: most functions grew alike)",

@@ -1,0 +1,67 @@
+//! Explains the difference between two files of the same work, for a command that has measured their cost itself.
+
+use std::io::{self, Write};
+
+use flamestore_report::Report;
+use serde_json::Value;
+
+use super::condition::Condition;
+use super::runs::FileFacts;
+use super::verdict::{self, Verdict};
+use super::{Compared, explained, json, markdown, table};
+use crate::failure::Failure;
+use crate::local::{self, Layout, Loaded, PrivateServer, WorkOptions};
+use crate::merged::{Selection, Weights};
+use crate::paint::Paint;
+use crate::push::FileOptions;
+use crate::{links, selector};
+
+pub(crate) struct SameWork {
+    pub(crate) sides: [Selection; 2],
+    pub(crate) report: Report,
+    pub(crate) verdicts: Vec<Verdict>,
+    compared: Compared,
+}
+
+/// Loads two files into `server`, and compares them as amounts, whatever their frames say.
+pub(crate) fn of_same_work(
+    server: &PrivateServer,
+    files: [&str; 2],
+    conditions: &[Condition],
+    limit: usize,
+) -> Result<SameWork, Failure> {
+    let loaded = local::load(server, &files, Layout::Sides, None, &FileOptions::default(), WorkOptions::SAME_WORK)?;
+    let mut client = server.client()?;
+    client.files.extend(loaded.iter().map(|one| (one.selector.clone(), one.clone())));
+    let select = |one: &Loaded| {
+        Selection::of(&client, selector::read(Some(&one.selector), one.profile_type.as_deref())?, one.range)
+    };
+    let sides = [select(&loaded[0])?, select(&loaded[1])?];
+    let report = explained::fetch(&client, sides.each_ref(), limit)?;
+    let compared = Compared::for_conditions(&client, sides.each_ref(), Weights::Equal, conditions, true)?;
+    let facts = FileFacts::of(&loaded[0], &loaded[1]);
+    let verdicts = verdict::judge(conditions, &compared.changes, Ok(&report), &facts, compared.measure())?;
+    Ok(SameWork { sides, report, verdicts, compared })
+}
+
+impl SameWork {
+    /// Writes only the functions, without the total and the conditions.
+    pub(crate) fn write_table(&self, out: &mut dyn Write, limit: usize, paint: Paint) -> io::Result<()> {
+        table::write_functions(out, &self.sides[1], &self.report, true, limit, paint)
+    }
+
+    /// Writes only the functions, without the total and the conditions.
+    pub(crate) fn write_markdown(&self, out: &mut dyn Write) -> io::Result<()> {
+        markdown::write_functions(out, &self.sides[1], &self.report, true)
+    }
+
+    pub(crate) fn json(&self, verdicts: &[Verdict]) -> io::Result<Value> {
+        json::object(&self.compared, Some(&self.report), verdicts, false)
+    }
+
+    /// Returns the address of the page of `flamectl open`.
+    pub(crate) fn link(&self, server: &PrivateServer, names: [&str; 2]) -> String {
+        let side = |side: &Selection| (links::query(&side.labels, Some(&side.type_id())), side.range);
+        links::to_comparison(&server.url, names, self.sides.each_ref().map(side))
+    }
+}
