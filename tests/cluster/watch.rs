@@ -158,6 +158,8 @@ fn a_tenant_has_one_demo_whose_findings_are_stored_and_alert_nobody() {
     let server = Server::start(&[EVERY_SECOND]);
     let client = server.client();
     let end = now();
+    // An unfinished demo gives way to one that does not overlap it.
+    post_demo(&client, &format!("/api/v1/demo?until={}000", end - 40 * 60));
     let demo = post_demo(&client, &format!("/api/v1/demo?until={end}000"));
     assert_eq!((&demo["untilMs"], &demo["isLoaded"]), (&json!(end * 1000), &json!(false)));
     assert_eq!(post_demo(&client, &format!("/api/v1/demo?until={}000", end - 60)), demo);
@@ -179,7 +181,9 @@ fn a_tenant_has_one_demo_whose_findings_are_stored_and_alert_nobody() {
     assert_eq!(client.post(deletion, "text/plain", &[], b"").unwrap().0, 202);
     until("the end of the demo", || is(1, Ok(i64::from(client.get("/api/v1/demo")? == "{}"))));
     assert_eq!(current(&client).unwrap()["regressions"], json!([]));
-    assert_ne!(post_demo(&client, &format!("/api/v1/demo?until={end}000"))["id"], demo["id"]);
+    let next = post_demo(&client, &format!("/api/v1/demo?until={}000", end + 86_400));
+    assert_ne!(next["id"], demo["id"]);
+    assert!(next["untilMs"].as_i64().unwrap() <= 1000 * (now() + 1), "{next}");
 }
 
 #[test]

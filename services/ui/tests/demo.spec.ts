@@ -1,8 +1,9 @@
 /** Loading and removing the demo, on a server with default limits. */
 
 import { type Page, test } from '@playwright/test';
+import { expectReadable } from './appearance';
 import { attention } from './attention';
-import { barriers, expect, watch } from './fixtures';
+import { expect, watch } from './fixtures';
 import { push, shell, start } from './server';
 
 const FINDINGS = 5;
@@ -36,7 +37,9 @@ test('the demo is loaded once, whatever interrupts it and however many browsers 
     await page.goto('');
     await page.getByLabel('Tenant', { exact: true }).fill('shop');
     await press(page, 'Continue');
-    await expect(page.getByRole('heading', { name: 'No profiles yet' })).toBeVisible();
+    await expectReadable(page, 'empty', () =>
+      expect(page.getByRole('heading', { name: 'No profiles yet' })).toBeVisible(),
+    );
     await expect(page.locator('pre').first()).toContainText("-H 'X-Scope-OrgID: shop'");
     await expect(page.locator('.command-line')).toContainText("--tenant 'shop' record --service");
     expect(recordings).toEqual([]);
@@ -50,9 +53,10 @@ test('the demo is loaded once, whatever interrupts it and however many browsers 
     await press(page, 'Try again');
     await expect(page.getByRole('alert')).toContainText('The demo stopped after 3 of');
     await page.unrouteAll();
-    await page.reload();
-    await expect(page.getByText('The demo is incomplete')).toBeVisible();
-    expect(await barriers(page)).toEqual([]);
+    await expectReadable(page, 'incomplete', async () => {
+      await page.reload();
+      await expect(page.getByText('The demo is incomplete')).toBeVisible();
+    });
     await press(page, 'Load the rest');
     await expect(findings(page)).toHaveCount(FINDINGS, LOADING);
     await expect(page.locator('.service')).toHaveCount(6);
@@ -100,5 +104,19 @@ test('the demo is loaded once, whatever interrupts it and however many browsers 
   });
   expect(problems.flat()).toEqual([]);
   await Promise.all(contexts.map((context) => context.close()));
+  await server.stop();
+});
+
+test('a demo whose rest is too old for the server is replaced', async ({ browser }) => {
+  const server = await start(['-auth.multitenancy-enabled']);
+  const page = await browser.newPage({ baseURL: server.url });
+  const started = await page.request.post(`api/v1/demo?until=${Date.now() - 30 * 60_000}`, { headers: TENANT });
+  const name = `demo-catalog.cpu{flamestore_demo=${(await started.json()).demo.id}}`;
+  await push(server.url, { name, format: 'folded', from: 'now-35m', until: 'now-34m' }, 'main 1', TENANT);
+  await page.goto('?tenant=shop');
+  await press(page, 'Load the rest');
+  await expect(findings(page)).toHaveCount(FINDINGS, LOADING);
+  expect((await stored(page)).loads).toBe(1);
+  await page.close();
   await server.stop();
 });

@@ -175,6 +175,6 @@ export async function fill(url: string, headers: Record<string, string> = {}) {
 export async function fillWithDemo(url: string): Promise<number> {
   const now = new Date().setUTCMinutes(0, 0, 0);
   const read = async (file: URL) => new Blob([new Uint8Array(await readFile(file))]);
-  await loadDemo({ client: new Client(url, () => ({})), now, pause, read });
+  await loadDemo({ client: new Client(url, () => ({})), now, mayRemove: false, pause, read });
   return now;
 }

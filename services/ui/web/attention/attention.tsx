@@ -3,6 +3,7 @@ import { Problem } from '../components/notices';
 import { ChooseOneTenant } from '../components/one-tenant';
 import { OptionList } from '../components/picker';
 import { Popover } from '../components/popover';
+import { includesDemo } from '../demo/fleet';
 import type { Matcher } from '../query/selector';
 import type { Range } from '../query/time';
 import { type FleetAdvice, withoutFound } from '../state/advice';
@@ -71,7 +72,8 @@ function useFindings({ current, matchers, range }: Props) {
 export function Attention(props: Props) {
   const { advice, services, matchers, range, find } = props;
   const { current, analysis, isFiltering } = useFindings(props);
-  const isWaiting = current.data?.enabled && !current.data.services?.judged;
+  // The first profile of the demo does not tell when other services are judged.
+  const isWaiting = current.data?.enabled && !current.data.services?.judged && !includesDemo(services);
   const stored = useLoad(isWaiting ? 'stored' : undefined, (signal) => querier.stored(signal), tenant.value);
   const oldest = isWaiting ? stored.data?.oldest : undefined;
   const isAnalysing = analysis !== undefined && !analysis.report && !analysis.error && !current.error;

@@ -28,7 +28,9 @@ function LoadButton({ title, onStart }: Props) {
     try {
       const { loadDemo } = await loadCode('demo', () => import('../demo/push'));
       const pause = (ms: number) => new Promise((done) => setTimeout(done, ms));
-      openDemo(await loadDemo({ client, now: Date.now(), pause, read: recording }, setShare));
+      openDemo(
+        await loadDemo({ client, now: Date.now(), mayRemove: may('manager'), pause, read: recording }, setShare),
+      );
     } catch (e) {
       setError(e instanceof Error ? e : new Error(String(e)));
     }

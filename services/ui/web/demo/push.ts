@@ -1,10 +1,10 @@
 /** Sends the demo to a server, one request for each series. */
 
 import { ApiError, type Client, fallBackTo } from '../api/client';
-import { type Demo, finishDemo, startDemo } from '../api/demo';
+import { type Demo, finishDemo, removeDemo, startDemo } from '../api/demo';
 import { Querier } from '../api/querier';
 import { formatSelector } from '../query/selector';
-import { formatDuration, grid, MINUTE, parseDuration } from '../query/time';
+import { formatDuration, grid, MINUTE, parseDuration, roughly } from '../query/time';
 import { DEMO_LABEL, DEMO_LENGTH } from './fleet';
 import { decode, encode, RECORDING, type Recording, type Series } from './recording';
 
@@ -19,12 +19,14 @@ export interface Surroundings {
   client: Client;
   /** Unix milliseconds. */
   now: number;
+  /** Whether the user may delete profiles. */
+  mayRemove: boolean;
   pause(ms: number): Promise<unknown>;
   read(url: URL): Promise<Blob>;
 }
 
-/** Passes if the server does not tell its limits: a proxy may forward only uploads and queries. */
-async function checkLimits(client: Client) {
+/** Returns the greatest age of a profile. A server need not tell it: a proxy may forward only uploads and queries. */
+async function checkLimits(client: Client): Promise<number> {
   const limits = (await client.json('api/v1/tenant_limits').catch(fallBackTo({}))) as Record<string, unknown>;
   const oldest = parseDuration(String(limits.reject_older_than ?? '')) || Infinity;
   if (oldest < NEEDED_AGE) {
@@ -32,6 +34,7 @@ async function checkLimits(client: Client) {
       `This server rejects profiles older than ${formatDuration(oldest)}. The demo needs limits.reject_older_than of ${formatDuration(NEEDED_AGE)} or more.`,
     );
   }
+  return oldest;
 }
 
 function base64(bytes: Uint8Array): string {
@@ -73,6 +76,23 @@ async function missingSeries(client: Client, recording: Recording, { id, untilMs
   return recording.series.filter((series) => !isStored(series));
 }
 
+/** The demo to load, and its missing series. One whose rest is too old for the server is replaced. */
+async function plan({ client, now, mayRemove }: Surroundings, recording: Recording, oldest: number) {
+  const until = now - (now % MINUTE);
+  const demo = await startDemo(client, until);
+  const missing = demo.isLoaded ? [] : await missingSeries(client, recording, demo);
+  const isTooOld = ({ startMs }: Series) => until - demo.untilMs + NEEDED_AGE - startMs > oldest;
+  if (!missing.some(isTooOld)) return { demo, missing };
+  if (!mayRemove) {
+    const wait = roughly(demo.untilMs + DEMO_LENGTH - now);
+    throw new Error(
+      `The rest of the demo is too old for this server. You can load a new one in ${wait}, and a manager at once.`,
+    );
+  }
+  await removeDemo(client);
+  return { demo: await startDemo(client, until), missing: recording.series };
+}
+
 /**
  * Loads the demo, or the rest of it. It stops at the first error. If two browsers send a series at the same time, they
  * send the same profiles, which the server stores once.
@@ -81,12 +101,10 @@ export async function loadDemo(
   surroundings: Surroundings,
   progress: (share: number) => void = () => {},
 ): Promise<Demo> {
-  const { client, now, read } = surroundings;
-  await checkLimits(client);
+  const { client, read } = surroundings;
+  const oldest = await checkLimits(client);
   const recording = await decode(await read(RECORDING));
-  const demo = await startDemo(client, now - (now % MINUTE));
-  if (demo.isLoaded) return demo;
-  const missing = await missingSeries(client, recording, demo);
+  const { demo, missing } = await plan(surroundings, recording, oldest);
   const total = recording.series.length;
   let sent = total - missing.length;
   for (const series of missing) {

@@ -26,8 +26,11 @@ use super::state::{Findings, Observation};
 
 /// Each profile of the demo has this label. Its value is the id of the demo.
 pub(super) const DEMO_LABEL: &str = "flamestore_demo";
+const MINUTE_MS: i64 = 60_000;
+/// The time that its profiles cover. The web UI has the same number.
+const LENGTH_MS: i64 = 40 * MINUTE_MS;
 /// A demo whose first profile has not arrived after this time is forgotten.
-const MAX_START_MS: i64 = 5 * 60_000;
+const MAX_START_MS: i64 = 5 * MINUTE_MS;
 /// Any writer can send profiles with the label, so their analysis needs a bound.
 const MAX_SUBJECTS: usize = 32;
 
@@ -126,14 +129,21 @@ impl Watch {
         document.delete_outdated().await
     }
 
-    async fn start_demo(&self, tenant: &TenantId, until_ms: i64) -> Result<Demo, Fault> {
+    /// An unfinished demo is replaced once a new one would not overlap it, because its rest may be too old to be accepted.
+    async fn start_demo(&self, tenant: &TenantId, asked_until_ms: i64) -> Result<Demo, Fault> {
         let started_at_ms = self.context.clock.now_millis();
-        if !(RECENT_MS..started_at_ms + RECENT_MS).contains(&until_ms) {
-            return Err(Fault::invalid(format!("until={until_ms} is no past time in Unix milliseconds")));
+        if asked_until_ms < RECENT_MS {
+            return Err(Fault::invalid(format!("until={asked_until_ms} is no time in Unix milliseconds")));
         }
+        // The clock of a browser may be ahead.
+        let is_ahead = asked_until_ms > started_at_ms;
+        let until_ms = if is_ahead { started_at_ms / MINUTE_MS * MINUTE_MS } else { asked_until_ms };
         self.forget_empty_demo(tenant).await?;
         let new = Demo { started_at_ms, until_ms, findings: None };
-        let keep_first = |stored: &mut StoredDemo| Ok(stored.demo.get_or_insert_with(|| new.clone()).clone());
+        let keep_first = |stored: &mut StoredDemo| {
+            stored.demo.take_if(|old| old.findings.is_none() && old.until_ms + LENGTH_MS <= until_ms);
+            Ok(stored.demo.get_or_insert_with(|| new.clone()).clone())
+        };
         self.demo_document(tenant).edit(keep_first).await
     }
 

@@ -311,13 +311,15 @@ impl<'a> Evaluation<'a> {
         Ok((keyed.collect(), caller.report.lacks_data()))
     }
 
-    /// Ends the wait of the services that have a baseline by now, also if older profiles were sent later.
+    /// Ends the wait of the services that have a baseline by now, also if older profiles were sent later. A large fleet always
+    /// has new services, so this lists only as much time as the subjects of a round, and not the whole baseline.
     async fn notice_baselines(&self, screens: &mut Screens) {
         let waits = |screened: &Screened| screened.judged_from_ms.is_some_and(|from_ms| from_ms > self.until_ms);
         if !screens.values().any(waits) {
             return;
         }
-        let with_baseline = self.services_older_than(PreCheck::JUDGED_HISTORY_MS).await.unwrap_or_default();
+        let old_ms = self.until_ms - PreCheck::JUDGED_HISTORY_MS;
+        let with_baseline = self.caller().services_between(old_ms - RECENT_MS, old_ms).await.unwrap_or_default();
         for (key, screened) in screens {
             if waits(screened) && with_baseline.contains(&key.service) {
                 screened.judged_from_ms = None;
