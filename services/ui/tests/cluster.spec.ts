@@ -28,6 +28,16 @@ test('members of a cluster are shown, and one that is gone is forgotten after a 
   await expect(rows.filter({ hasText: 'two' })).toContainText(/active.*ingester 100 %/);
   await expect(page.getByText('Only processes with the role distributor know this')).toBeVisible();
   await expect(page.getByText('Profiles stored since the start')).toHaveCount(0);
+  await page.route('**/memberlist*', async (route) => {
+    const response = await route.fetch();
+    await route.fulfill({
+      response,
+      body: (await response.text()).replaceAll('"lacks_bucket":false', '"lacks_bucket":true'),
+    });
+  });
+  await page.reload();
+  await expect(rows.filter({ hasText: 'two' })).toContainText('no bucket');
+  await page.unrouteAll({ behavior: 'wait' });
   await two.stop();
   await page.getByRole('button', { name: 'Forget two' }).click();
   await expect(rows).toHaveCount(2);

@@ -51,6 +51,7 @@ export interface Member {
   healthy: boolean;
   /** It has a fault of its own, and leaves its work to the others. */
   withdrawn: boolean;
+  lacksBucket: boolean;
   address: string;
   /** With the share of the keys, where the role has a ring. */
   roles: { name: string; share?: number }[];
@@ -270,6 +271,7 @@ export class Status {
         state: string(m.member_state),
         healthy: m.healthy === true,
         withdrawn: m.withdrawn === true,
+        lacksBucket: m.lacks_bucket === true,
         address: string(m.address),
         roles: list(m.roles, string).map((name) => {
           const share = byRole.get(name)?.get(id);

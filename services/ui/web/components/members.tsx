@@ -16,6 +16,12 @@ function consequences({ id, healthy, roles }: Member): string {
 
 function State({ member }: { member: Member }) {
   if (!member.healthy) return <span class="badge bad">unhealthy</span>;
+  if (member.lacksBucket && !member.withdrawn)
+    return (
+      <span class="badge bad" title="Its requests to the bucket fail or get no response. Its log has the error.">
+        no bucket
+      </span>
+    );
   if (!member.withdrawn) return <span class="badge good">{member.state.toLowerCase()}</span>;
   return (
     <span

@@ -1,30 +1,16 @@
 import type { ComponentChildren } from 'preact';
-import type { Breakdown, ComparisonRow } from '../api/answers';
+import type { Breakdown } from '../api/answers';
 import { type Amounts, amountsOfEach, basisOf, type Comparison, nameAmong, unitOfSides } from '../api/comparison';
 import { callsOf } from '../api/place';
 import { describeAllRequests, describeTraffic } from '../api/traffic';
-import {
-  columnUnit,
-  formatChange,
-  formatDifference,
-  formatShare,
-  formatSides,
-  NO_DIFFERENCE,
-  type Unit,
-} from '../query/units';
+import { columnUnit, formatChange, formatDifference, formatSides, NO_DIFFERENCE, type Unit } from '../query/units';
 import { Estimate } from './estimate';
 import { Marks } from './marks';
 import { formatInstances, formatScaling } from './side-summary';
 
 /** The number of instances has changed if one side has so many times those of the other. */
 const NOTABLE_SCALING = 1.05;
-/** Maximum number of functions in the sentence of a reading. */
-const NAMED_CAUSES = 3;
-
-interface Reading {
-  common: number;
-  rows: readonly Pick<ComparisonRow, 'name' | 'caller' | 'kind'>[];
-}
+const UNDECIDED = 'undecided: the runs may have a fixed time';
 
 interface Outcome {
   text: string;
@@ -34,8 +20,8 @@ interface Outcome {
 
 /** The verdict of a comparison in a few words. */
 function outcomeOf(comparison: Comparison): Outcome {
-  const { verdict, change, noise, concurrent, left, rows, otherReading, requests, areEndpoints } = comparison;
-  if (otherReading) return { text: 'undecided', tone: 'quiet' };
+  const { verdict, change, noise, concurrent, left, rows, benchmarkAdvice, requests, areEndpoints } = comparison;
+  if (benchmarkAdvice) return { text: UNDECIDED, tone: 'quiet' };
   if (verdict === 'no-data') return { text: left.coverage === 0 ? 'no baseline' : 'nothing to compare', tone: 'quiet' };
   const all = requests?.allRequests;
   if (all && verdict !== 'changed')
@@ -65,8 +51,7 @@ function reasonOfRest(comparison: Comparison): string | undefined {
   if (!comparison.breakdown) return undefined;
   const { before, after } = comparison.breakdown.rest;
   if (comparison.requests?.allRequests?.verdict === 'cost-more') return 'all requests alike';
-  if (comparison.areRuns)
-    return after > before ? 'more iterations or a slower machine' : 'fewer iterations or a faster machine';
+  if (comparison.areRuns) return 'in no single function';
   const scaling = scalingOf(comparison);
   return scaling === (after > before ? 'fewer' : 'more') ? `load spread over ${scaling} instances` : undefined;
 }
@@ -96,6 +81,7 @@ function titleOfCause(comparison: Comparison, name: string): string {
 
 /** The parts add up to the change of the cost. */
 function explain(comparison: Comparison, unit: Unit): string {
+  if (comparison.benchmarkAdvice) return UNDECIDED;
   const { verdict, concurrent, type, breakdown, requests } = comparison;
   const [cause, ...others] = breakdown?.causes ?? [];
   if (breakdown && cause) {
@@ -114,16 +100,9 @@ function explain(comparison: Comparison, unit: Unit): string {
   }
   const { text } = outcomeOf(comparison);
   if (verdict === 'unchanged' || requests?.allRequests) return text;
+  if (comparison.areRuns) return `${text}, in no single function`;
   if (concurrent && !requests) return `${text}, although both sides ran at the same time`;
   return type.cumulative ? `${text}, as with ${reasonOfRest(comparison) ?? 'a change of load'}` : text;
-}
-
-/** One explanation of two runs, such as `parse is slower, and the second run did 50 % less work`. */
-function describeReading({ rows, common }: Reading, shortName: (name: string) => string): string {
-  const causes = rows.filter(({ kind }) => kind === 'slower' || kind === 'faster').slice(0, NAMED_CAUSES);
-  const changes = causes.map(({ name, caller, kind }) => `${shortName(caller || name)} is ${kind}`).join(', ');
-  const work = common === 0 ? 'the same' : `${formatShare(Math.abs(common), 1)} ${common > 0 ? 'more' : 'less'}`;
-  return `${changes || 'no function changed'}, and the second run did ${work} work`;
 }
 
 interface Props {
@@ -135,8 +114,7 @@ interface Props {
 
 /** The change of the total or of the cost for each instance, and its explanation. */
 export function Verdict({ comparison, growthLink, findings }: Props) {
-  const { type, left, right, verdict, breakdown, areRuns, totalChange, warnings, otherReading, benchmarkAdvice } =
-    comparison;
+  const { type, left, right, verdict, breakdown, areRuns, totalChange, warnings, benchmarkAdvice } = comparison;
   if (verdict === 'no-data') return null;
   const { requests } = comparison;
   const besides = breakdown?.causes.length ? requests?.allRequests : undefined;
@@ -177,12 +155,6 @@ export function Verdict({ comparison, growthLink, findings }: Props) {
         </a>
       )}
       <Marks of={[left, right]} />
-      {otherReading && (
-        <span class="warning">
-          Undecided: either {describeReading(comparison, nameAmong(comparison))}, as the table shows. Or{' '}
-          {describeReading(otherReading, nameAmong(comparison))}.
-        </span>
-      )}
       {benchmarkAdvice && <span class="incomplete">{benchmarkAdvice}</span>}
       {warnings.includes('warming-up') && (
         <span class="incomplete">
