@@ -4,7 +4,8 @@ import { createHash, randomUUID } from 'node:crypto';
 import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test as base, expect, type Page } from '@playwright/test';
-import { barriers, loaded, watch } from './fixtures';
+import { expectReadable } from './appearance';
+import { loaded, watch } from './fixtures';
 import { CPU, push, type Server, shell, start } from './server';
 
 const CREDENTIALS = {
@@ -85,8 +86,9 @@ const stored = (page: Page) => page.evaluate(() => JSON.stringify([localStorage,
 test('a link leads through the login to its view, whose downloads and commands work', async ({ page, server }) => {
   await page.goto(explore('shop'));
   await submit(page, 'ann', 'wrong');
-  await expect(page.getByRole('alert')).toContainText('The name or the password is wrong');
-  expect(await barriers(page)).toEqual([]);
+  await expectReadable(page, 'login', () =>
+    expect(page.getByRole('alert')).toContainText('The name or the password is wrong'),
+  );
   // The wrong password is selected, so typing replaces it.
   await page.keyboard.insertText(tokenOf('ann'));
   await page.keyboard.press('Enter');

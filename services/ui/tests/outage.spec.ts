@@ -54,7 +54,9 @@ test('a page whose code could not be loaded returns', async ({ page }) => {
   await page.route('**/*', (route) => route.abort());
   await page.getByRole('link', { name: 'Files' }).click();
   // The browser would replace the page with its own error if this loaded it again.
+  const checked = page.waitForEvent('requestfailed', (request) => new URL(request.url()).pathname === '/');
   await page.getByRole('button', { name: 'Try again' }).click();
+  await checked;
   await tryAgain(page);
   await expect(page.getByRole('button', { name: /^Drop profiles/ })).toBeVisible();
 });

@@ -48,6 +48,8 @@ const PAGES: Record<string, { path: string | typeof uploaded; ready: string }> =
   values: { path: at('label-explorer', { query: QUERY, group: 'pod' }), ready: '.functions tbody tr' },
   adhoc: { path: uploaded, ready: '.flame-canvas' },
   status: { path: 'status', ready: '.facts' },
+  send: { path: '?send=1', ready: 'pre' },
+  demo: { path: '?demo=1', ready: '.first-run .primary' },
 };
 
 for (const [name, { path, ready }] of Object.entries(PAGES)) {

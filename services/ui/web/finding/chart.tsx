@@ -35,7 +35,8 @@ interface Props {
   selection: Selection;
   /** The function whose part has a colour. */
   name: string | undefined;
-  since: number;
+  /** The start of the band of a regression. A notice has none. */
+  since: number | undefined;
 }
 
 /** The service over time, with the part of a function, the deploys and the start of the finding. */

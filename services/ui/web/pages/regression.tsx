@@ -92,7 +92,11 @@ function Details({ regression, wanted, onAccepted }: Props) {
         <StackFilters />
       </FindingHead>
       <div class="finding-columns">
-        <FindingChart selection={overVersions} name={own} since={regression.sinceMs} />
+        <FindingChart
+          selection={overVersions}
+          name={own}
+          since={regression.isNotice ? undefined : regression.sinceMs}
+        />
         {own && <LinesCard selection={right} name={own} marked={regression.source} />}
       </div>
       <FindingGraph answer={difference} kinds={kinds} service={service} name={own} />
