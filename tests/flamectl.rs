@@ -7,6 +7,7 @@ use flamestore_tests::Server;
 use flamestore_tests::programs::{built, isolated};
 use serde_json::Value;
 
+mod bench;
 mod blocks;
 mod credentials;
 mod debuginfo;

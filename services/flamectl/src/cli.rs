@@ -6,9 +6,9 @@ use std::time::Duration;
 use clap::{Args, ColorChoice, Parser, Subcommand};
 
 use crate::{
-    advice, blocks, calls, completions, debuginfo, delete, diff, endpoints, growth, import, labels, lines, login,
-    losses, man, members, open, pgo, push, query, record, refusals, regressions, series, spans, targets, times, token,
-    top, types, watch,
+    advice, bench, blocks, calls, completions, debuginfo, delete, diff, endpoints, growth, import, labels, lines,
+    login, losses, man, members, open, pgo, push, query, record, refusals, regressions, series, spans, targets, times,
+    token, top, types, watch,
 };
 
 /// Record, open, push, query and compare profiles.
@@ -91,6 +91,7 @@ pub(crate) enum Command {
     Spans(spans::Spans),
     Lines(lines::Lines),
     Diff(diff::Diff),
+    Bench(bench::Bench),
     Growth(growth::Growth),
     Regressions(regressions::Regressions),
     Pgo(pgo::Pgo),

@@ -22,12 +22,13 @@ pub(crate) enum Exit {
     Damaged = 8,
     Partial = 9,
     TooLittleData = 10,
+    Command = 11,
 }
 
 /// All exit codes and their meanings, for the help, the man page and the reference.
 pub(crate) const EXITS: &[(Exit, &str)] = &[
     (Exit::Done, "success"),
-    (Exit::Tripped, "diff: a --fail-if condition is true; regressions --fail: there is a regression"),
+    (Exit::Tripped, "diff, bench: a --fail-if condition is true; regressions --fail: there is a regression"),
     (Exit::Usage, "invalid arguments"),
     (Exit::Refused, "the server or the bucket rejected the request (HTTP 4xx, 501): change it before you try again"),
     (Exit::Unreachable, "the server or the bucket is unreachable or did not respond in time"),
@@ -37,6 +38,7 @@ pub(crate) const EXITS: &[(Exit, &str)] = &[
     (Exit::Damaged, "blocks, import: the bucket has damaged objects"),
     (Exit::Partial, "the server could not read all data, or --fail-if could not be judged: the result is incomplete"),
     (Exit::TooLittleData, "regressions --fail, growth: there is too little data to tell"),
+    (Exit::Command, "bench: a command, a build or git has failed, or has not ended in time"),
 ];
 
 impl From<Exit> for ExitCode {

@@ -7,7 +7,7 @@ use crate::cli::Command;
 const GROUPS: [(&str, &[&str]); 5] = [
     ("Get profiles", &["record", "open", "push", "import"]),
     ("Find what is expensive", &["query", "top", "advice", "calls", "lines", "endpoints", "spans", "watch"]),
-    ("Find what has changed", &["diff", "regressions", "growth"]),
+    ("Find what has changed", &["diff", "bench", "regressions", "growth"]),
     ("Use the data", &["series", "labels", "types", "pgo", "debuginfo", "mcp"]),
     (
         "Set up and operate",

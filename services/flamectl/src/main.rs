@@ -12,6 +12,7 @@ macro_rules! note {
 
 mod advice;
 mod answer;
+mod bench;
 mod blocks;
 mod browser;
 mod calls;
@@ -27,6 +28,7 @@ mod endpoints;
 mod failure;
 mod function_args;
 mod growth;
+mod harness;
 mod help;
 mod import;
 mod labels;
@@ -53,6 +55,7 @@ mod record;
 mod reference;
 mod refusals;
 mod regressions;
+mod run_note;
 mod sample_filter;
 mod selector;
 mod series;
@@ -122,6 +125,7 @@ fn run(cli: Cli) -> Result<Exit, Failure> {
         Command::Lines(args) => read_files_too(&cli.connection, args, |client, args| lines::run(client, args, color)),
         Command::Pgo(ref args) => read(&client()?, |client| pgo::run(client, args)),
         Command::Diff(args) => read_files_too(&cli.connection, args, |client, args| diff::run(client, args, color)),
+        Command::Bench(ref args) => bench::run(args, color),
         Command::Growth(ref args) => read(&client()?, |client| growth::run(client, args)),
         Command::Regressions(ref args) => regressions::run(&client()?, args, color),
         Command::Series(ref args) => read(&client()?, |client| series::run(client, args)),

@@ -30,6 +30,20 @@ pub(crate) fn waiting(what: &str) -> ProgressBar {
     bar
 }
 
+/// Creates a progress bar for steps that each take a certain time. It is empty until [`advance`] is called.
+pub(crate) fn steps() -> ProgressBar {
+    let bar = ProgressBar::new(1).with_finish(ProgressFinish::AndClear);
+    style(&bar, "{spinner} {bar:20} {elapsed} {wide_msg}");
+    bar.enable_steady_tick(TICK);
+    bar
+}
+
+pub(crate) fn advance(bar: &ProgressBar, spent: Duration, expected: Duration, message: String) {
+    bar.set_length(expected.as_millis() as u64);
+    bar.set_position(spent.as_millis() as u64);
+    bar.set_message(message);
+}
+
 /// Sets the template of a bar. If the template is invalid, the default is used.
 fn style(bar: &ProgressBar, template: &str) {
     if let Ok(style) = ProgressStyle::with_template(template) {

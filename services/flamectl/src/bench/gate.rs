@@ -1,0 +1,213 @@
+//! Tests conditions on the timed runs, and tells when more runs are of no use.
+
+use flamestore_model::measure::Measure;
+use flamestore_report::RowKind;
+
+use super::report::change_words;
+use super::timings::{Row, Timings};
+use crate::diff::SameWork;
+use crate::diff::condition::{Condition, Finding, Unit, What};
+use crate::diff::doubt::Doubt;
+use crate::diff::verdict::{Outcome, Verdict};
+use crate::failure::Failure;
+
+const NANOS: Measure = Measure::Time(1e-9);
+/// Without a condition, the runs end when each interval is this narrow, or narrower than its change.
+const PRECISE_WIDTH: f64 = 0.04;
+const MAX_NAMED: usize = 5;
+
+pub(super) struct Gate<'a> {
+    conditions: &'a [Condition],
+}
+
+/// The answer of one row to a condition.
+#[derive(Clone, Copy)]
+struct Answer<'a> {
+    row: &'a Row,
+    holds: bool,
+    certainty: Certainty,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Certainty {
+    /// The interval has both the limit and 0.
+    None,
+    /// This answer counts when the time is up.
+    Likely,
+    /// The whole interval is on one side of the limit.
+    Certain,
+}
+
+impl<'a> Gate<'a> {
+    pub(super) fn new(conditions: &'a [Condition]) -> Result<Self, Failure> {
+        for condition in conditions {
+            if let Unit::Amount(unit) = &condition.unit {
+                let invalid = |why| Failure::usage(format!("--fail-if {:?}: {why}", condition.to_string()));
+                NANOS.read(condition.number, unit).map_err(invalid)?;
+            }
+        }
+        Ok(Gate { conditions })
+    }
+
+    /// Returns the conditions that only profiles can answer.
+    pub(super) fn of_profiles(&self) -> Vec<Condition> {
+        self.conditions.iter().filter(|it| !is_timed(it)).cloned().collect()
+    }
+
+    pub(super) fn is_certain(&self, timings: &Timings) -> bool {
+        let mut timed = self.conditions.iter().filter(|it| is_timed(it)).peekable();
+        if timed.peek().is_none() {
+            return timings.deciding().iter().all(is_precise);
+        }
+        timed.all(|condition| {
+            let answers = answers(condition, timings);
+            let is_certain = |answer: &Answer<'_>| answer.certainty == Certainty::Certain;
+            answers.iter().all(is_certain) || answers.iter().any(|answer| answer.holds && is_certain(answer))
+        })
+    }
+
+    /// Without `profiles`, the conditions on them have no verdict.
+    pub(super) fn verdicts(&self, timings: &Timings, profiles: Option<&SameWork>) -> Vec<Verdict> {
+        let cause = profiles.and_then(first_cause);
+        let mut of_profiles = profiles.into_iter().flat_map(|it| it.verdicts.iter().cloned());
+        let judge = |condition: &Condition| match is_timed(condition) {
+            true => Some(verdict(condition, timings, cause.as_deref())),
+            false => of_profiles.next(),
+        };
+        self.conditions.iter().filter_map(judge).collect()
+    }
+}
+
+fn is_timed(condition: &Condition) -> bool {
+    matches!(condition.what, What::Whole | What::Finding(Finding::Regression | Finding::Cost))
+}
+
+fn is_precise(row: &Row) -> bool {
+    let size = row.pairs.change().ln_1p().abs();
+    row.interval().is_some_and(|it| it.high.ln_1p() - it.low.ln_1p() <= size.max(PRECISE_WIDTH))
+}
+
+fn answer<'a>(condition: &Condition, row: &'a Row) -> Answer<'a> {
+    let limit = match &condition.unit {
+        Unit::Amount(unit) => NANOS.read(condition.number, unit).unwrap_or(condition.number) / row.pairs.before(),
+        Unit::Percent | Unit::Points => condition.number / 100.0,
+    };
+    let holds = |change: f64| condition.is.holds(change, limit);
+    let certainty = match row.interval() {
+        Some(interval) if holds(interval.low) == holds(interval.high) => Certainty::Certain,
+        Some(interval) if interval.excludes_zero() => Certainty::Likely,
+        _ => Certainty::None,
+    };
+    Answer { row, holds: holds(row.pairs.change()), certainty }
+}
+
+/// Other programs disturb the CPU time less. It answers for an uncertain wall time, if the estimates of both agree.
+fn answers<'a>(condition: &Condition, timings: &'a Timings) -> Vec<Answer<'a>> {
+    let Some(cpu) = timings.substitute() else {
+        return timings.deciding().iter().map(|row| answer(condition, row)).collect();
+    };
+    let wall = answer(condition, &timings.wall);
+    let cpu = answer(condition, cpu);
+    vec![match (wall.certainty, cpu.certainty) {
+        _ if wall.holds != cpu.holds => wall,
+        (Certainty::Certain, _) | (_, Certainty::None) => wall,
+        (_, Certainty::Certain) if cpu.holds => cpu,
+        (Certainty::Likely, _) => wall,
+        // Longer waiting shows only in the wall time, so that gets all runs before the condition passes.
+        (Certainty::None, _) => Answer { certainty: Certainty::Likely, ..cpu },
+    }]
+}
+
+fn verdict(condition: &Condition, timings: &Timings, cause: Option<&str>) -> Verdict {
+    let mut answers = answers(condition, timings);
+    answers.sort_by(|a, b| b.row.pairs.change().total_cmp(&a.row.pairs.change()));
+    let (open, decided): (Vec<_>, Vec<_>) = answers.into_iter().partition(|it| it.certainty == Certainty::None);
+    let (holding, passing): (Vec<_>, Vec<_>) = decided.into_iter().partition(|it| it.holds);
+    let (outcome, named) = match (&holding[..], &open[..]) {
+        ([], []) => (Outcome::Passes, &passing[..passing.len().min(1)]),
+        ([], open) => (Outcome::Undecided(Doubt::Noise), open),
+        (holding, _) => (Outcome::Holds, holding),
+    };
+    let words = |answer: &Answer<'_>| format!("{} {}", answer.row.name(), change_words(answer.row));
+    let mut says = Vec::from_iter(named.iter().take(MAX_NAMED).map(words)).join(", ");
+    if named.len() > MAX_NAMED {
+        says += &format!(" and {} more", named.len() - MAX_NAMED);
+    }
+    if outcome == Outcome::Passes && passing.len() > 1 {
+        says += &format!(", the highest of {} benchmarks", passing.len());
+    }
+    if let Some(cause) = cause.filter(|_| holding.iter().any(|it| it.row.pairs.change() > 0.0)) {
+        says += &format!("; slower: {cause}");
+    }
+    let found = holding.iter().map(|it| it.row.name()).collect();
+    Verdict { condition: condition.to_string(), outcome, found, is_known: true, says }
+}
+
+fn first_cause(profiles: &SameWork) -> Option<String> {
+    let row = profiles.report.rows.iter().find(|row| row.kind == RowKind::Slower)?;
+    let line = row.source.as_ref().map(|source| format!(" at {source}"));
+    Some(row.path().join(" → ") + &line.unwrap_or_default())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+    use crate::bench::timings::Run;
+    use crate::bench::timings::tests::run_of;
+
+    const UNDECIDED: Outcome = Outcome::Undecided(Doubt::Noise);
+
+    /// Returns the outcome of ten pairs, and whether it is certain. `after` gets +1 and -1 in turn.
+    fn judged(condition: &str, before: &Run, after: impl Fn(f64) -> Run) -> (Outcome, bool) {
+        let mut timings = Timings::new([before.clone(), after(1.0)]).unwrap();
+        for sign in [-1.0, 1.0].into_iter().cycle().take(9) {
+            timings.add(&[before.clone(), after(sign)]);
+        }
+        let conditions = [Condition::parse(condition).unwrap()];
+        let gate = Gate::new(&conditions).unwrap();
+        (gate.verdicts(&timings, None)[0].outcome, gate.is_certain(&timings))
+    }
+
+    fn run(wall: f64, cpu: f64) -> Run {
+        Run { wall: Duration::from_secs_f64(wall), cpu: Duration::from_secs_f64(cpu), benchmarks: Vec::new() }
+    }
+
+    #[test]
+    fn an_interval_with_both_the_limit_and_zero_is_undecided() {
+        let of = |condition, mean: f64, noise: f64| {
+            judged(condition, &run_of(&[("a", 1e6)]), |sign| run_of(&[("a", 1e6 * (mean + sign * noise))]))
+        };
+        assert_eq!(of("regression>5%", 1.1, 0.01), (Outcome::Holds, true));
+        assert_eq!(of("regression>5%", 1.0, 0.01), (Outcome::Passes, true));
+        assert_eq!(of("regression>5%", 0.5, 0.1), (Outcome::Passes, true));
+        assert_eq!(of("regression>5%", 1.06, 0.02), (Outcome::Holds, false));
+        assert_eq!(of("regression>5%", 1.04, 0.02), (Outcome::Passes, false));
+        assert_eq!(of("regression>5%", 1.1, 0.2), (UNDECIDED, false));
+        assert_eq!(of("total<-10%", 0.5, 0.01), (Outcome::Holds, true));
+        assert_eq!([of("total>1ms", 2.2, 0.01).0, of("total>1ms", 1.8, 0.01).0], [Outcome::Holds, Outcome::Passes]);
+    }
+
+    #[test]
+    fn one_slower_benchmark_fails_and_one_noisy_benchmark_does_not_pass() {
+        let before = run_of(&[("a", 1.0), ("b", 1.0)]);
+        let of = |a: f64| judged("regression>5%", &before, |sign| run_of(&[("a", a), ("b", 1.0 + sign * 0.3)]));
+        assert_eq!([of(1.2), of(1.0)], [(Outcome::Holds, true), (UNDECIDED, false)]);
+    }
+
+    #[test]
+    fn cpu_time_answers_only_for_a_noisy_wall_time_that_agrees() {
+        let of = |wall: f64, noise: f64, cpu: f64| {
+            judged("regression>5%", &run(1.0, 0.5), |sign| run(wall + sign * noise, 0.5 * cpu))
+        };
+        assert_eq!(of(1.2, 0.3, 1.2), (Outcome::Holds, true));
+        assert_eq!(of(1.0, 0.3, 1.0), (Outcome::Passes, false));
+        // It waits longer.
+        assert_eq!([of(1.2, 0.01, 1.0), of(1.2, 0.3, 1.0)], [(Outcome::Holds, true), (UNDECIDED, false)]);
+        // It uses more threads.
+        assert_eq!(of(0.7, 0.01, 1.4), (Outcome::Passes, true));
+        let mostly_waiting = judged("regression>5%", &run(1.0, 0.001), |sign| run(1.2 + sign * 0.3, 0.002));
+        assert_eq!(mostly_waiting, (UNDECIDED, false));
+    }
+}
