@@ -3,7 +3,8 @@
 //! A member that works on a call sends signs of life, unless it waits for its bucket. If they stop, the next member gets the
 //! same call, and the first answer is used. So a member that is only slow still counts.
 //!
-//! Any number of members can be down or silent. Only refusals end the search before the last member.
+//! Any number of members can be down or silent. Refusals end the search before the last member. So does silence if the bucket is
+//! known to fail, because all members would wait for it in turn.
 
 use std::collections::VecDeque;
 use std::error::Error;
@@ -16,6 +17,7 @@ use flamestore_ring::{Member, Role};
 use futures::FutureExt;
 use futures::future::{BoxFuture, select_all};
 use tokio::sync::Notify;
+use tokio::time::{Instant, timeout_at};
 
 use crate::peer::{can_try_another, no_member};
 use crate::peers::Peers;
@@ -47,11 +49,13 @@ pub struct Failover<'a> {
     untried: VecDeque<&'a Member>,
     can_try_another: fn(&Fault) -> bool,
     give_up_after: Option<Duration>,
+    is_bucket_failing: bool,
 }
 
 impl<'a> Failover<'a> {
     pub fn new(peers: &'a Peers, role: Role, members: impl IntoIterator<Item = &'a Member>) -> Self {
-        Failover { peers, role, untried: members.into_iter().collect(), can_try_another, give_up_after: None }
+        let untried = members.into_iter().collect();
+        Failover { peers, role, untried, can_try_another, give_up_after: None, is_bucket_failing: false }
     }
 
     /// Replaces [`can_try_another`].
@@ -64,6 +68,12 @@ impl<'a> Failover<'a> {
     #[must_use]
     pub fn giving_up_after(self, silence: Option<Duration>) -> Self {
         Failover { give_up_after: silence, ..self }
+    }
+
+    /// For a caller that cannot use the bucket itself. The first silence then ends the search.
+    #[must_use]
+    pub fn without_bucket(self) -> Self {
+        Failover { is_bucket_failing: true, ..self }
     }
 
     /// Reads a scope of each member. The read can move to another member before each answer, but not within a list.
@@ -106,9 +116,10 @@ impl<'a> Failover<'a> {
     ) -> Result<T, Fault> {
         let signs = SignsOfLife::default();
         let mut running: Vec<(&Member, BoxFuture<'a, Result<T, Fault>>)> = Vec::new();
-        let mut best = None;
+        let mut best: Option<Result<T, Fault>> = None;
         let mut needs_another = true;
         let mut refusals = 0;
+        let mut heard_at = Instant::now();
         loop {
             if needs_another && let Some(member) = self.untried.pop_front() {
                 if running.len() == MAX_RUNNING {
@@ -117,9 +128,12 @@ impl<'a> Failover<'a> {
                     self.peers.avoid(silent);
                 }
                 running.push((member, ask(member, signs.clone())));
+                heard_at = Instant::now();
             }
             let Some(&(newest, _)) = running.last() else { return best.unwrap_or_else(|| Err(no_member(self.role))) };
-            let silence = self.until_silent(newest, running.len(), &signs);
+            let is_bucket_failing = self.is_bucket_failing || best.as_ref().is_some_and(may_lack_bucket);
+            let limit = if is_bucket_failing { Some(HEDGE_AFTER) } else { self.max_silence(newest, running.len()) };
+            let silence = self.until_silent(newest, limit, &signs, &mut heard_at);
             let ended = tokio::select! {
                 biased;
                 (result, at, _) = select_all(running.iter_mut().map(|(_, call)| call)) => Some((result, at)),
@@ -127,9 +141,12 @@ impl<'a> Failover<'a> {
             };
             let Some((result, at)) = ended else {
                 needs_another = true;
+                if is_bucket_failing {
+                    self.untried.clear();
+                }
                 if self.untried.is_empty() {
                     let silent = Fault::of(FaultId::PartUnreachable, format!("{} does not answer", newest.id));
-                    return best.filter(Result::is_ok).unwrap_or(Err(silent));
+                    return best.filter(may_lack_bucket).unwrap_or(Err(silent));
                 }
                 continue;
             };
@@ -138,7 +155,7 @@ impl<'a> Failover<'a> {
             match &result {
                 Ok(answer) if lacks_bucket(answer) => self.peers.avoid(member),
                 Err(fault) if (self.can_try_another)(fault) => {
-                    if !is_in_transition(fault) && self.peers.failover_log.allows() {
+                    if !is_in_transition(fault) {
                         tracing::warn!(%fault, member = member.id, role = self.role.as_str(), "a member cannot answer");
                     }
                 }
@@ -157,23 +174,46 @@ impl<'a> Failover<'a> {
         }
     }
 
-    /// Returns when no running call has shown a sign of life for too long. `newest` was asked last.
-    async fn until_silent(&self, newest: &Member, running: usize, signs: &SignsOfLife) {
-        let mut limit = match self.untried.is_empty() {
+    /// The silence after which the search moves on. `newest` was asked last.
+    fn max_silence(&self, newest: &Member, running: usize) -> Option<Duration> {
+        match self.untried.is_empty() {
             true => self.give_up_after,
             // If many are silent, they may all wait for the bucket, and each further call adds to its load.
             false if self.peers.is_avoided(newest) && running < MAX_RUNNING => Some(HEDGE_AVOIDED_AFTER),
             false => Some(HEDGE_AFTER),
-        };
-        while let Some(silence) = limit {
-            let has_sign = tokio::time::timeout(silence, signs.0.notified()).await.is_ok();
-            let works_here = newest.id == self.peers.local.id && !self.peers.local.is_waiting_for_bucket();
-            if !has_sign && !works_here {
-                return;
-            }
-            limit = Some(silence.max(HEDGE_AFTER));
         }
-        std::future::pending().await
+    }
+
+    /// Returns when no running call has shown a sign of life within `limit`. `heard_at` is the time of the last one.
+    async fn until_silent(
+        &self,
+        newest: &Member,
+        mut limit: Option<Duration>,
+        signs: &SignsOfLife,
+        heard_at: &mut Instant,
+    ) {
+        loop {
+            let deadline = *heard_at + limit.unwrap_or(HEDGE_AFTER);
+            let has_sign = timeout_at(deadline, signs.0.notified()).await.is_ok();
+            let works_here = newest.id == self.peers.local.id && !self.peers.local.is_waiting_for_bucket();
+            if has_sign || works_here {
+                *heard_at = Instant::now();
+                limit = limit.map(|limit| limit.max(HEDGE_AFTER));
+            } else if limit.is_some() {
+                return;
+            } else {
+                signs.0.notified().await;
+                *heard_at = Instant::now();
+            }
+        }
+    }
+}
+
+/// Whether a result that the search has passed over is that of a member without its bucket. Other answers end the search.
+fn may_lack_bucket<T>(result: &Result<T, Fault>) -> bool {
+    match result {
+        Ok(_) => true,
+        Err(fault) => matches!(fault.id, FaultId::BucketFailing | FaultId::PartialResult),
     }
 }
 

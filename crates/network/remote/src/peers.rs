@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use flamestore_clock::Clock;
 use flamestore_ring::Member;
-use flamestore_trust::LogLimit;
 use futures::future::join_all;
 use parking_lot::Mutex;
 
@@ -25,8 +24,6 @@ pub struct Peers {
     pub timeouts: Timeouts,
     pub network: Arc<dyn Network>,
     clock: Arc<dyn Clock>,
-    /// Every query finds a failed member anew.
-    pub(crate) failover_log: LogLimit,
 }
 
 impl Peers {
@@ -36,7 +33,7 @@ impl Peers {
         network: Arc<dyn Network>,
         clock: Arc<dyn Clock>,
     ) -> Arc<Self> {
-        Arc::new(Peers { local, remote: Mutex::default(), timeouts, network, clock, failover_log: LogLimit::default() })
+        Arc::new(Peers { local, remote: Mutex::default(), timeouts, network, clock })
     }
 
     /// Calls to this process are function calls, and others use gRPC.

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use flamestore_rpc::Connection;
-use flamestore_trust::{ClusterSecret, LogLimit};
+use flamestore_trust::ClusterSecret;
 use tonic::metadata::BinaryMetadataValue;
 use tonic::service::Interceptor;
 use tonic::{Code, Request, Status};
@@ -49,13 +49,12 @@ impl Interceptor for AddRecipient {
 pub(crate) struct CheckRecipient {
     id: Arc<str>,
     required_secret: Option<Arc<ClusterSecret>>,
-    log_limit: Arc<LogLimit>,
 }
 
 impl CheckRecipient {
     pub(crate) fn new(id: &str, secret: Option<Arc<ClusterSecret>>) -> Self {
         let required_secret = secret.filter(|secret| secret.is_required());
-        CheckRecipient { id: id.into(), required_secret, log_limit: Arc::default() }
+        CheckRecipient { id: id.into(), required_secret }
     }
 }
 
@@ -66,11 +65,8 @@ impl Interceptor for CheckRecipient {
         if let Some(secret) = &self.required_secret
             && !named.as_ref().zip(bytes(TOKEN_KEY)).is_some_and(|(named, token)| secret.is_token(named, &token))
         {
-            if self.log_limit.allows() {
-                let address =
-                    request.extensions().get::<Connection>().map(|peer| tracing::field::display(peer.address));
-                tracing::warn!(address, "refused an internal call without the secret of the cluster");
-            }
+            let address = request.extensions().get::<Connection>().map(|peer| tracing::field::display(peer.address));
+            tracing::warn!(address, "refused an internal call without the secret of the cluster");
             return Err(Status::new(NOT_A_MEMBER, "internal calls need the secret in cluster.secret_file"));
         }
         match named {

@@ -5,6 +5,7 @@
 
 mod line;
 mod queue;
+mod repeats;
 mod rfc3339;
 
 use std::backtrace::{Backtrace, BacktraceStatus};
@@ -27,6 +28,7 @@ use tracing_subscriber::util::SubscriberInitExt;
 
 use line::{Fields, Line, Scalar};
 use queue::Queue;
+use repeats::Repeats;
 
 pub use queue::dropped_lines;
 
@@ -180,7 +182,7 @@ where
     let filter = Targets::new().with_default(level).with_targets(QUIET.map(|target| (target, quiet)));
     // Any client can make rustls warn with each connection. The listeners log failed handshakes themselves.
     let filter = filter.with_target("rustls", LevelFilter::OFF);
-    let lines = Lines { level, format, clock };
+    let lines = Lines { level, format, clock, repeats: Repeats::default() };
     let layer = tracing_subscriber::fmt::layer().fmt_fields(SpanFields(format)).event_format(lines).with_writer(writer);
     Ok(tracing_subscriber::registry().with(filter).with(layer))
 }
@@ -190,6 +192,7 @@ struct Lines {
     level: Level,
     format: LogFormat,
     clock: Arc<dyn Clock>,
+    repeats: Repeats,
 }
 
 impl<S, N> FormatEvent<S, N> for Lines
@@ -205,12 +208,20 @@ where
         if level > self.level {
             return Ok(());
         }
+        let mut suppressed = 0;
+        if level <= Level::WARN && self.level != Level::DEBUG {
+            let Some(count) = self.repeats.admit(meta, &fields, self.clock.monotonic_nanos()) else { return Ok(()) };
+            suppressed = count;
+        }
         let mut line = Line::new(self.format);
         line.text("ts", &rfc3339::utc_millis(self.clock.now_nanos()));
         line.text("level", level_word(level));
         line.text("caller", fields.target.as_deref().unwrap_or(meta.target()));
         line.quoted("msg", &fields.message);
         fields.others.iter().for_each(|(name, value)| line.value(name, value));
+        if suppressed > 0 {
+            line.value("suppressed", &Scalar::Bare(suppressed.to_string()));
+        }
         for span in ctx.event_scope().into_iter().flat_map(|scope| scope.from_root()) {
             if let Some(formatted) = span.extensions().get::<FormattedFields<N>>() {
                 line.raw(&formatted.fields);
@@ -292,12 +303,55 @@ mod tests {
     }
 
     fn lines(level: &str, format: LogFormat, log: impl FnOnce()) -> String {
+        lines_at(ManualClock::at_nanos(1_795_234_567_890_000_000), level, format, log)
+    }
+
+    fn lines_at(clock: Arc<ManualClock>, level: &str, format: LogFormat, log: impl FnOnce()) -> String {
         let sink = Sink::default();
-        let clock = ManualClock::at_nanos(1_795_234_567_890_000_000);
         let subscriber = subscriber(level, format, clock, sink.clone()).unwrap();
         tracing::subscriber::with_default(subscriber, log);
         let bytes = sink.0.lock().clone();
         String::from_utf8(bytes).unwrap()
+    }
+
+    fn refuse(tenant: &str, err: &str) {
+        tracing::warn!(tenant, err, "request refused");
+    }
+
+    #[test]
+    fn a_repeated_error_is_logged_once_a_minute_with_its_count_and_hides_no_other() {
+        let clock = ManualClock::at_nanos(0);
+        let flood = || (0..100).for_each(|n| refuse("team-1", &format!("cannot put 01J{n}/meta.json after {n} ms")));
+        let out = lines_at(clock.clone(), "info", LogFormat::Logfmt, || {
+            flood();
+            refuse("team-1", "the disk is full");
+            refuse("team-2", "cannot put 01J0/meta.json after 0 ms");
+            clock.advance(Duration::from_secs(59));
+            flood();
+            clock.advance(Duration::from_secs(1));
+            flood();
+        });
+        let counts: Vec<_> = out.lines().map(|line| line.split_once("suppressed=").map(|(_, count)| count)).collect();
+        assert_eq!(counts, [None, None, None, None, None, Some("197")], "{out}");
+        assert!(out.contains("the disk is full") && out.contains("team-2"), "{out}");
+        assert_eq!(lines("debug", LogFormat::Logfmt, flood).lines().count(), 100);
+    }
+
+    #[test]
+    fn an_event_can_name_what_counts_as_a_repetition() {
+        let out = lines("info", LogFormat::Logfmt, || {
+            for (reason, agent) in [("expired", "a"), ("expired", "b"), ("unknown", "c")] {
+                tracing::warn!(agent, repeat_key = reason, "request refused");
+            }
+        });
+        let ends: Vec<_> = out.lines().filter_map(|line| line.rsplit(' ').next()).collect();
+        assert_eq!(ends, ["agent=a", "agent=c"]);
+    }
+
+    #[test]
+    fn events_that_all_differ_are_limited_too() {
+        let out = lines("info", LogFormat::Logfmt, || (0..2000).for_each(|n| refuse(&n.to_string(), "")));
+        assert_eq!(out.lines().count(), 1024 + 3);
     }
 
     #[test]

@@ -7,7 +7,6 @@
 mod cas;
 mod client;
 mod expiry;
-mod log_limit;
 mod pem;
 mod port;
 mod protocols;
@@ -16,6 +15,5 @@ mod secret;
 
 pub use cas::{Cas, ServerTrust};
 pub use client::MemberTls;
-pub use log_limit::LogLimit;
 pub use port::{ClientCertificate, PortTls};
 pub use secret::ClusterSecret;

@@ -7,7 +7,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use bytes::{Buf, Bytes};
-use flamestore_trust::{ClusterSecret, LogLimit};
+use flamestore_trust::ClusterSecret;
 use memberlist::proto::ProtoReader;
 
 /// No message of `memberlist` begins with this byte. Another format of the envelope needs another mark.
@@ -19,12 +19,11 @@ const PART_BYTES: usize = 16 << 10;
 
 pub(super) struct Envelope {
     secret: Option<Arc<ClusterSecret>>,
-    log_limit: LogLimit,
 }
 
 impl Envelope {
     pub(super) fn new(secret: Option<Arc<ClusterSecret>>) -> Self {
-        Envelope { secret, log_limit: LogLimit::default() }
+        Envelope { secret }
     }
 
     /// Bytes that encryption adds to a packet.
@@ -65,7 +64,7 @@ impl Envelope {
         reader.stream.read_exact(&mut length).await?;
         let length = u32::from_be_bytes(length) as usize;
         if length > MAX_STREAM_BYTES {
-            return Err(self.refuse(from, "the message is too large"));
+            return Err(Self::refuse(from, "the message is too large"));
         }
         let mut encrypted = Vec::new();
         while encrypted.len() < length {
@@ -83,23 +82,21 @@ impl Envelope {
 
     fn decrypt(&self, from: SocketAddr, encrypted: &[u8]) -> io::Result<Bytes> {
         let Some(secret) = &self.secret else {
-            return Err(self.refuse(from, "it is encrypted, and this process has no cluster.secret_file"));
+            return Err(Self::refuse(from, "it is encrypted, and this process has no cluster.secret_file"));
         };
         let decrypted = secret.decrypt(encrypted).map(Bytes::from);
-        decrypted.ok_or_else(|| self.refuse(from, "its secret is not in cluster.secret_file"))
+        decrypted.ok_or_else(|| Self::refuse(from, "its secret is not in cluster.secret_file"))
     }
 
     fn allow_plain(&self, from: SocketAddr) -> io::Result<()> {
         match &self.secret {
-            Some(secret) if secret.is_required() => Err(self.refuse(from, "it is not encrypted")),
+            Some(secret) if secret.is_required() => Err(Self::refuse(from, "it is not encrypted")),
             _ => Ok(()),
         }
     }
 
-    fn refuse(&self, address: SocketAddr, reason: &'static str) -> io::Error {
-        if self.log_limit.allows() {
-            tracing::warn!(%address, reason, "refused gossip");
-        }
+    fn refuse(address: SocketAddr, reason: &'static str) -> io::Error {
+        tracing::warn!(%address, reason, "refused gossip");
         io::Error::new(io::ErrorKind::PermissionDenied, reason)
     }
 }

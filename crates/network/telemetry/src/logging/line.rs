@@ -23,6 +23,8 @@ pub(super) struct Fields {
     pub message: String,
     /// The module of an event from the `log` facade.
     pub target: Option<String>,
+    /// The field `repeat_key`, which is not written. See [`super::repeats`].
+    pub repeat_key: Option<String>,
     pub others: Vec<(&'static str, Scalar)>,
 }
 
@@ -31,6 +33,7 @@ impl Fields {
         match (field.name(), value) {
             ("message", Scalar::Text(text) | Scalar::Bare(text)) => self.message = text,
             ("log.target", Scalar::Text(text)) => self.target = Some(text),
+            ("repeat_key", Scalar::Text(text)) => self.repeat_key = Some(text),
             ("log.module_path" | "log.file" | "log.line", _) => {}
             (name, value) => self.others.push((name, value)),
         }

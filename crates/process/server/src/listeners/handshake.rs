@@ -10,7 +10,7 @@ use std::time::Duration;
 use axum::body::Body;
 use axum::response::IntoResponse;
 use flamestore_rpc::Connection;
-use flamestore_trust::{ClientCertificate, LogLimit, PortTls};
+use flamestore_trust::{ClientCertificate, PortTls};
 use http::{Request, Response, StatusCode};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
@@ -34,7 +34,6 @@ pub(crate) struct Port<S> {
     pub(crate) max_age: Option<Duration>,
     pub(crate) config: Arc<ListenerConfig>,
     pub(crate) slots: Arc<ConnectionSlots>,
-    pub(crate) log_limit: LogLimit,
 }
 
 impl<S> Port<S>
@@ -54,7 +53,7 @@ where
         let (stream, certificate) = match close.run_until_cancelled(handshake).await {
             Some(Ok(Ok(started))) => started,
             // Other errors mean that the client has left, as TCP probes do.
-            Some(Ok(Err(error))) if error.kind() == io::ErrorKind::InvalidData && self.log_limit.allows() => {
+            Some(Ok(Err(error))) if error.kind() == io::ErrorKind::InvalidData => {
                 tracing::warn!(%address, %error, "a TLS handshake failed");
                 return Ok(());
             }
@@ -64,9 +63,7 @@ where
         let service = if is_tls || self.tls.as_ref().is_none_or(|tls| tls.allows_plaintext) {
             tower::util::Either::Left(self.service.clone())
         } else {
-            if self.log_limit.allows() {
-                tracing::warn!(%address, "refused a client without TLS");
-            }
+            tracing::warn!(%address, "refused a client without TLS");
             let refuse = |_| std::future::ready(Ok((StatusCode::BAD_REQUEST, NEEDS_TLS).into_response()));
             tower::util::Either::Right(service_fn(refuse))
         };
