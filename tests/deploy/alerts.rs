@@ -140,6 +140,7 @@ fn health_alerts_fire_after_their_faults() {
     break_credentials(&cluster);
     use_certificate(&cluster);
     set_clock_ahead(&cluster);
+    fill_port(&cluster);
     replace_targets(&cluster);
 
     let fired = cluster.prometheus.label_values(EVER_FIRED, "alertname").unwrap();
@@ -338,6 +339,16 @@ fn set_clock_ahead(cluster: &Monitored) {
     wrong.start_again_with(&[("LD_PRELOAD", &preload::library(dir.path(), AHEAD))]);
     scrape_only(cluster, &wrong);
     until_fired(cluster, &["FlamestoreClockSkew", "FlamestoreMemberWithdrawn"], || ());
+}
+
+fn fill_port(cluster: &Monitored) {
+    let server = Server::start(&["-server.http-conn-limit=20"]);
+    scrape_only(cluster, &server);
+    until_fired(cluster, &["FlamestorePortFull"], || {
+        let _connections: Vec<_> = (0..40).map(|_| std::net::TcpStream::connect(server.http()).unwrap()).collect();
+        // It waits behind the others. The port may refuse it.
+        let _ = server.client().try_get("/ready");
+    });
 }
 
 /// Lets Prometheus scrape a server that lacks a working disk and file descriptors, and then nothing.

@@ -34,7 +34,8 @@ fn expand(dashboard: &Value, prometheus: &Prometheus, expr: &str) -> Result<Stri
 }
 
 /// Sends five pushes over three protocols, of which three store a profile, three queries, and a request with a wrong token.
-fn send_requests(cluster: &Monitored) {
+/// Returns the number of reads, which includes listings of the blocks.
+fn send_requests(cluster: &Monitored) -> u32 {
     let old = pprof(CPU, SECOND, OLD);
     for _ in 0..2 {
         assert_eq!(cluster.push("shop", &old), 200);
@@ -43,7 +44,9 @@ fn send_requests(cluster: &Monitored) {
         let (status, text) = cluster.client("compactor").post(nothing, "text/plain", &[], b"").unwrap();
         assert!(status < 300, "{text}");
     }
+    let mut listings = 0;
     until("one compacted block", || {
+        listings += 1;
         let listed: Value = serde_json::from_str(&cluster.client("compactor").get("/api/v1/blocks")?).unwrap();
         if listed["blocks"][0]["profiles"] == 2 { Ok(()) } else { Err(listed.to_string()) }
     });
@@ -59,10 +62,11 @@ fn send_requests(cluster: &Monitored) {
         let flame = cluster.client("query-frontend").whole_cpu("{}", now - OLD - HOUR, now + 1).unwrap();
         assert_eq!(flame.total as u64, 3 * SECOND);
     }
+    3 + listings
 }
 
 /// Returns the sum of all series of each panel, with totals in place of rates.
-fn expected(cluster: &Monitored) -> BTreeMap<&'static str, RangeInclusive<f64>> {
+fn expected(cluster: &Monitored, reads: u32) -> BTreeMap<&'static str, RangeInclusive<f64>> {
     let exactly = |value: f64| value..=value;
     let (flushed, compacted): (Vec<_>, Vec<_>) = cluster.blocks().into_iter().partition(|(_, meta)| meta["level"] == 0);
     let flushed_bytes: f64 = flushed.iter().map(|(_, meta)| meta["stats"]["bytes"].as_f64().unwrap()).sum();
@@ -90,7 +94,7 @@ fn expected(cluster: &Monitored) -> BTreeMap<&'static str, RangeInclusive<f64>> 
         ("Series in memory", exactly(1.0)),
         ("Blocks written", exactly(2.0)),
         ("Block size", exactly(flushed_bytes / 2.0)),
-        ("Queries", exactly(3.0)),
+        ("Queries", exactly(reads.into())),
         ("Query duration, 99 %", seconds.clone()),
         ("Queue", exactly(0.0)),
         ("Partial responses", exactly(0.0)),
@@ -127,7 +131,7 @@ fn the_operations_dashboard_shows_what_the_cluster_did() {
     let credentials = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&credentials, "anonymous: {roles: [admin]}").unwrap();
     let cluster = Monitored::start(&[&format!("-auth.file={}", credentials.path().display())], &[]);
-    send_requests(&cluster);
+    let reads = send_requests(&cluster);
     let (dashboard, prometheus) = (dashboard("operations"), &cluster.prometheus);
     let sum = |panel: &Value| {
         let mut sum = 0.0;
@@ -149,7 +153,7 @@ fn the_operations_dashboard_shows_what_the_cluster_did() {
     });
     let mut open = panels(&dashboard);
     until("the expected values", || {
-        let (expected, mut wrong) = (expected(&cluster), Vec::new());
+        let (expected, mut wrong) = (expected(&cluster, reads), Vec::new());
         open.retain(|(title, panel)| {
             let expected = expected.get(title).unwrap_or_else(|| panic!("the panel {title} has no expected value"));
             let found = sum(panel);

@@ -236,8 +236,8 @@ groups:
           runbook: docs/operations/runbook.md#flamestorepushesrefused
       - alert: FlamestorePushesFailing
         expr: |
-          sum by (instance) (rate(pyroscope_request_duration_seconds_count{job=~".*flamestore.*", route=~"(?i)(.*_)?ingest|.*pusherservice.*|.*v1development.*", status_code=~"5.."}[5m]))
-          / sum by (instance) (rate(pyroscope_request_duration_seconds_count{job=~".*flamestore.*", route=~"(?i)(.*_)?ingest|.*pusherservice.*|.*v1development.*"}[5m])) > 0.01
+          sum by (instance) (rate(flamestore_requests_total{role="writer", status_code=~"5.."}[5m]))
+          / sum by (instance) (rate(flamestore_requests_total{role="writer"}[5m])) > 0.01
         for: 10m
         labels:
           severity: critical
@@ -257,7 +257,8 @@ groups:
       - alert: FlamestorePushesSlow
         expr: |
           histogram_quantile(0.99, sum by (instance, le) (
-            rate(pyroscope_request_duration_seconds_bucket{job=~".*flamestore.*", route=~"(?i)(.*_)?ingest|.*pusherservice.*|.*v1development.*"}[5m])
+            rate(pyroscope_request_duration_seconds_bucket{job=~".*flamestore.*"}[5m])
+            and on (instance, route) flamestore_requests_total{role="writer"}
           )) > 5
         for: 10m
         labels:
@@ -267,9 +268,10 @@ groups:
           description: "One in a hundred takes longer than that. The disk of the log or the memory for decoding is short."
           runbook: docs/operations/runbook.md#flamestorepushesslow
       - alert: FlamestoreQueriesFailing
+        # Clients get 501 if they ask for a feature that is not there.
         expr: |
-          sum by (instance) (rate(pyroscope_request_duration_seconds_count{job=~".*flamestore.*", route=~"(?i).*querierservice.*|.*render.*|api_v1_query", status_code=~"5.."}[5m]))
-          / sum by (instance) (rate(pyroscope_request_duration_seconds_count{job=~".*flamestore.*", route=~"(?i).*querierservice.*|.*render.*|api_v1_query"}[5m])) > 0.05
+          sum by (instance) (rate(flamestore_requests_total{role="reader", status_code=~"5..", status_code!="501"}[5m]))
+          / sum by (instance) (rate(flamestore_requests_total{role="reader"}[5m])) > 0.05
         for: 10m
         labels:
           severity: warning
@@ -360,12 +362,24 @@ groups:
           summary: "The clock of {{ $labels.instance }} differs from those of the other members by {{ $value }} s"
           description: "Profiles may get wrong times, and recording rules may skip or repeat windows."
           runbook: docs/operations/runbook.md#flamestoreclockskew
-      - alert: FlamestoreFilesShort
-        expr: process_open_fds{job=~".*flamestore.*"} / process_max_fds{job=~".*flamestore.*"} > 0.8
+      - alert: FlamestorePortFull
+        expr: sum by (instance, port) (increase(flamestore_port_full_total[3m])) > 0
         for: 10m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of the files it may open"
-          description: "At the limit new connections wait."
+          summary: "The port {{ $labels.port }} of {{ $labels.instance }} is at its limit of connections"
+          description: "New connections wait, or requests get 503."
+          runbook: docs/operations/runbook.md#flamestoreportfull
+      - alert: FlamestoreFilesShort
+        # The ports cannot take more than their limits. All other files must fit into the rest.
+        expr: |
+          process_open_fds{job=~".*flamestore.*"} - on (instance, job) sum by (instance, job) (pyroscope_tcp_connections)
+          > on (instance, job) 0.8 * (process_max_fds - on (instance, job) sum by (instance, job) (flamestore_port_connection_limit))
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} has {{ $value }} open files beside the connections of its ports"
+          description: "That is over 80 % of what the ports leave. At the limit, the log and requests to the bucket fail."
           runbook: docs/operations/runbook.md#flamestorefilesshort

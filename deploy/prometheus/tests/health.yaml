@@ -361,6 +361,13 @@ tests:
         values: '0+60x120'
       - series: 'pyroscope_request_duration_seconds_bucket{instance="flamestore:4040", job="flamestore", route="push_v1_pusherservice_push", method="POST", status_code="200", le="+Inf"}'
         values: '0+60x120'
+      - series: 'flamestore_requests_total{instance="flamestore:4040", job="flamestore", role="writer", route="push_v1_pusherservice_push", status_code="200"}'
+        values: '0+60x120'
+      # Slow queries do not count.
+      - series: 'pyroscope_request_duration_seconds_bucket{instance="flamestore:4040", job="flamestore", route="api_v1_compare", method="POST", status_code="200", le="+Inf"}'
+        values: '0+60x120'
+      - series: 'flamestore_requests_total{instance="flamestore:4040", job="flamestore", role="reader", route="api_v1_compare", status_code="200"}'
+        values: '0+60x120'
     alert_rule_test:
       - alertname: FlamestorePushesSlow
         eval_time: 55m
@@ -378,10 +385,12 @@ tests:
   - name: FlamestoreQueriesFailing
     interval: 1m
     input_series:
-      - series: 'pyroscope_request_duration_seconds_count{instance="flamestore:4040", job="flamestore", route="querier_v1_querierservice_selectseries", method="POST", status_code="200"}'
+      - series: 'flamestore_requests_total{instance="flamestore:4040", job="flamestore", role="reader", route="api_v1_compare", status_code="200"}'
         values: '0+45x120'
-      - series: 'pyroscope_request_duration_seconds_count{instance="flamestore:4040", job="flamestore", route="querier_v1_querierservice_selectseries", method="POST", status_code="503"}'
+      - series: 'flamestore_requests_total{instance="flamestore:4040", job="flamestore", role="reader", route="api_v1_compare", status_code="503"}'
         values: '0x60 15+15x60'
+      - series: 'flamestore_requests_total{instance="flamestore:4040", job="flamestore", role="reader", route="vcs_v1_vcsservice_githubapp", status_code="501"}'
+        values: '0+45x60 2700x60'
     alert_rule_test:
       - alertname: FlamestoreQueriesFailing
         eval_time: 55m
@@ -545,11 +554,39 @@ tests:
               description: Profiles may get wrong times, and recording rules may skip or repeat windows.
               runbook: docs/operations/runbook.md#flamestoreclockskew
 
+  - name: FlamestorePortFull
+    interval: 1m
+    input_series:
+      # A single burst raises no alert.
+      - series: 'flamestore_port_full_total{instance="flamestore:4040", job="flamestore", port="http", result="waited"}'
+        values: '0x40 500x80'
+      - series: 'flamestore_port_full_total{instance="flamestore:4040", job="flamestore", port="http", result="refused"}'
+        values: '0x60 5+5x60'
+    alert_rule_test:
+      - alertname: FlamestorePortFull
+        eval_time: 52m
+      - alertname: FlamestorePortFull
+        eval_time: 1h30m
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              instance: flamestore:4040
+              port: http
+            exp_annotations:
+              summary: The port http of flamestore:4040 is at its limit of connections
+              description: New connections wait, or requests get 503.
+              runbook: docs/operations/runbook.md#flamestoreportfull
+
   - name: FlamestoreFilesShort
     interval: 1m
     input_series:
+      # A full port first, and then few connections beside many other files.
       - series: 'process_open_fds{instance="flamestore:4040", job="flamestore"}'
-        values: '100x60 900x60'
+        values: '850x60 460x60'
+      - series: 'pyroscope_tcp_connections{instance="flamestore:4040", job="flamestore", protocol="http"}'
+        values: '500x60 10x60'
+      - series: 'flamestore_port_connection_limit{instance="flamestore:4040", job="flamestore", port="http"}'
+        values: '500x120'
       - series: 'process_max_fds{instance="flamestore:4040", job="flamestore"}'
         values: '1000x120'
     alert_rule_test:
@@ -563,8 +600,8 @@ tests:
               instance: flamestore:4040
               job: flamestore
             exp_annotations:
-              summary: flamestore:4040 uses 90% of the files it may open
-              description: At the limit new connections wait.
+              summary: flamestore:4040 has 450 open files beside the connections of its ports
+              description: That is over 80 % of what the ports leave. At the limit, the log and requests to the bucket fail.
               runbook: docs/operations/runbook.md#flamestorefilesshort
 
   - name: the only target vanishes
@@ -724,9 +761,9 @@ tests:
   - name: FlamestorePushesFailing
     interval: 1m
     input_series:
-      - series: 'pyroscope_request_duration_seconds_count{instance="flamestore:4040", job="flamestore", route="ingest", status_code="200"}'
+      - series: 'flamestore_requests_total{instance="flamestore:4040", job="flamestore", role="writer", route="ingest", status_code="200"}'
         values: '0+60x180'
-      - series: 'pyroscope_request_duration_seconds_count{instance="flamestore:4040", job="flamestore", route="ingest", status_code="503"}'
+      - series: 'flamestore_requests_total{instance="flamestore:4040", job="flamestore", role="writer", route="profiling_v1_input", status_code="503"}'
         values: '0x60 60+60x59 3600x60'
     alert_rule_test:
       - alertname: FlamestorePushesFailing

@@ -10,6 +10,10 @@ use axum::response::Response;
 use bytes::Bytes;
 use flamestore_clock::Clock;
 use http_body::{Frame, SizeHint};
+use tonic::Code;
+
+use crate::errors::connect_http;
+use crate::routes::Access;
 
 /// The measurements of a finished request, with the label values of `pyroscope_request_duration_seconds`.
 #[derive(Debug, Clone, Copy)]
@@ -21,6 +25,10 @@ pub struct ObservedRequest<'a> {
     pub route: &'a str,
     /// The HTTP status, or `success` or `error` on the gRPC port.
     pub status_code: &'a str,
+    /// The permission that the route requires. `None` for calls between members.
+    pub access: Option<Access>,
+    /// The HTTP status, or the one that corresponds to the status of a gRPC call.
+    pub outcome: http::StatusCode,
     /// Whether the request uses a web socket. Always false.
     pub ws: bool,
     pub seconds: f64,
@@ -63,7 +71,10 @@ pub(crate) struct Watch {
     pub(crate) started_nanos: u64,
     pub(crate) method: http::Method,
     pub(crate) route: Arc<str>,
+    pub(crate) access: Option<Access>,
     pub(crate) status: http::StatusCode,
+    /// The status of a gRPC call on any port.
+    pub(crate) grpc_code: Option<Code>,
     /// Whether a call on the gRPC port succeeded. `None` on the HTTP port.
     pub(crate) grpc: Option<bool>,
     pub(crate) bytes_in: u64,
@@ -84,7 +95,9 @@ impl Watch {
     }
 
     fn grpc_status(&mut self, headers: &http::HeaderMap) {
-        if let (Some(success), Some(status)) = (&mut self.grpc, headers.get("grpc-status")) {
+        let Some(status) = headers.get("grpc-status") else { return };
+        self.grpc_code = Some(Code::from_bytes(status.as_bytes()));
+        if let Some(success) = &mut self.grpc {
             *success &= status == "0";
         }
     }
@@ -102,6 +115,8 @@ impl Drop for Watch {
             method,
             route: &self.route,
             status_code,
+            access: self.access,
+            outcome: self.grpc_code.map_or(self.status, connect_http),
             ws: false,
             seconds: nanos as f64 / 1e9,
             bytes_in: self.bytes_in,
@@ -150,7 +165,43 @@ impl http_body::Body for WatchedBody {
 
 #[cfg(test)]
 mod tests {
+    use flamestore_clock::ManualClock;
+    use flamestore_model::Fault;
+    use parking_lot::Mutex;
+
     use super::*;
+    use crate::errors::{plain_response, to_status};
+
+    impl RequestObserver for Mutex<Vec<(String, u16)>> {
+        fn finished(&self, request: &ObservedRequest<'_>) {
+            self.lock().push((request.status_code.to_owned(), request.outcome.as_u16()));
+        }
+    }
+
+    #[test]
+    fn a_failed_call_has_the_same_outcome_in_each_protocol() {
+        let seen = Arc::new(Mutex::new(Vec::<(String, u16)>::new()));
+        let fault = || Fault::unavailable("away");
+        let over_grpc = || to_status(fault()).into_http::<Body>();
+        for (grpc, response) in [(None, plain_response(fault())), (None, over_grpc()), (Some(true), over_grpc())] {
+            let watch = Watch {
+                observer: seen.clone(),
+                clock: ManualClock::at_nanos(0),
+                started_nanos: 0,
+                method: http::Method::POST,
+                route: "push".into(),
+                access: Some(Access::Write),
+                status: http::StatusCode::OK,
+                grpc_code: None,
+                grpc,
+                bytes_in: 0,
+                bytes_out: 0,
+                _in_flight: Box::new(()),
+            };
+            drop(watch.follow(response));
+        }
+        assert_eq!(*seen.lock(), ["503", "200", "error"].map(|label| (label.to_owned(), 503)));
+    }
 
     #[test]
     fn labels_are_made_from_paths() {
