@@ -13,6 +13,7 @@ mod observe;
 pub mod otlp;
 pub mod otlp_grpc;
 pub mod otlp_http;
+mod own_clock;
 mod pauses;
 mod push;
 pub mod push_message;

@@ -18,6 +18,7 @@ use crate::content_id::ContentIds;
 use crate::metrics::DistributorMetrics;
 use crate::namespaces::{Destination, NamespaceTenants};
 use crate::observe::ProfileObserver;
+use crate::own_clock::OwnClock;
 use crate::receipt::PushReceipt;
 use crate::refusals::{Cause, Refusal, Refusals, is_file_of_flamectl, service_of, time_of};
 use crate::ring::IngesterRing;
@@ -38,6 +39,7 @@ pub struct DistributorParts {
 /// Applies the limits of tenants to uploads and sends their profiles to ingesters. It stores nothing itself.
 pub struct Distributor {
     parts: DistributorParts,
+    own_clock: OwnClock,
     pub(crate) gates: Gates,
     pub(crate) refusals: Arc<Refusals>,
     pub(crate) ring: IngesterRing,
@@ -49,7 +51,8 @@ impl Distributor {
         let gates = Gates::new(&parts);
         let ring = IngesterRing::new(parts.cluster.clone(), parts.peers.clone());
         let refusals = Arc::new(Refusals::new(&parts));
-        Distributor { parts, gates, refusals, ring, namespaces: NamespaceTenants::default() }
+        let own_clock = OwnClock::new(&parts);
+        Distributor { parts, own_clock, gates, refusals, ring, namespaces: NamespaceTenants::default() }
     }
 
     pub(crate) fn with_namespaces(self, namespaces: NamespaceTenants) -> Self {
@@ -214,12 +217,16 @@ impl Distributor {
             }
         };
         let (mut placed, mut observers, mut ids) = (Vec::new(), Vec::new(), ContentIds::default());
+        let wrong_clock = self.own_clock.refusal_of_all();
         for (index, profile) in (0..).zip(uploads) {
             let (bytes, declared) = (profile.pprof.len(), plausible_bytes(&profile.pprof, &limits));
             let mut observer = ProfileObserver::new(metrics, tenant, &profile);
             let is_imported = observer.is_imported();
             let admitted = UploadLabels::of(&profile, &limits).and_then(|labels| {
                 observer.identify(&labels);
+                if let Some(fault) = &wrong_clock {
+                    return Err(fault.again());
+                }
                 let (UploadLabels { labels, groups }, reception) = (labels, Reception::now(&**clock, &**rng));
                 let mut annotations = Vec::new();
                 if !is_imported {
@@ -248,7 +255,8 @@ impl Distributor {
         }
         let results = self.ring.send(tenant, placed, request_budget).await;
         let mut duplicate_bytes = 0;
-        for (result, (observer, declared)) in results.into_iter().zip(observers) {
+        for (mut result, (observer, declared)) in results.into_iter().zip(observers) {
+            result.fault = result.fault.take().map(|fault| self.own_clock.correct(fault));
             let inflated = result.report.received.map_or(0, |received| received.inflated_bytes as usize);
             let undeclared = declared.map_or(0, |declared| inflated.saturating_sub(declared));
             admission.charge_undeclared(observer.service(), undeclared);

@@ -21,6 +21,7 @@ use flamestore_rpc::{FoundProfiles, PushFacts, PushObserver};
 
 use crate::DistributorParts;
 use crate::metrics::DistributorMetrics;
+use crate::own_clock::OwnClock;
 pub(crate) use cause::Cause;
 use list::RefusalList;
 use spread::SpreadTimes;
@@ -59,6 +60,7 @@ pub(crate) struct Refusals {
     clock: Arc<dyn Clock>,
     metrics: Arc<DistributorMetrics>,
     list: RefusalList,
+    own_clock: OwnClock,
     pub(crate) times: SpreadTimes,
 }
 
@@ -68,6 +70,7 @@ impl Refusals {
             clock: parts.clock.clone(),
             metrics: parts.metrics.clone(),
             list: RefusalList::new(parts.clock.clone()),
+            own_clock: OwnClock::new(parts),
             times: SpreadTimes::new(parts.cluster.clone(), parts.peers.clone()),
         }
     }
@@ -124,6 +127,10 @@ impl Refusals {
 }
 
 impl PushObserver for Refusals {
+    fn should_reconnect(&self) -> bool {
+        self.own_clock.fault().is_some()
+    }
+
     fn refused(&self, push: &PushFacts, fault: &Fault) {
         let params = IngestParams::from_pairs(form_urlencoded::parse(push.uri.query().unwrap_or("").as_bytes()));
         let whole = Refusal {

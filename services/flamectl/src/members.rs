@@ -12,7 +12,7 @@ use crate::output::Output;
 use crate::series::Listing;
 use crate::top::fetch;
 
-/// List the processes of the cluster, and which of them are unhealthy or have withdrawn.
+/// List the processes of the cluster, and which of them are unhealthy, have withdrawn or cannot use the bucket.
 ///
 /// This needs the role admin. If the server has an admin port, give its address as --url.
 #[derive(Debug, Args)]
@@ -34,6 +34,8 @@ struct Member {
     healthy: bool,
     #[serde(default)]
     withdrawn: bool,
+    #[serde(default)]
+    lacks_bucket: bool,
     roles: Vec<String>,
     zone: String,
     version: String,
@@ -54,6 +56,9 @@ pub(crate) fn run(client: &Client, args: &Members) -> Result<Exit, Failure> {
     if members.iter().any(Member::is_withdrawn) {
         note!("flamectl: /ready and the log of a withdrawn member have its reason");
     }
+    if members.iter().any(Member::is_without_bucket) {
+        note!("flamectl: the log of a member without its bucket has the error of the store");
+    }
     Ok(Exit::Done)
 }
 
@@ -62,15 +67,52 @@ impl Member {
     fn is_withdrawn(&self) -> bool {
         self.healthy && self.withdrawn
     }
+
+    fn is_without_bucket(&self) -> bool {
+        self.healthy && self.lacks_bucket
+    }
+
+    fn shown_state(&self) -> String {
+        if self.is_withdrawn() {
+            "withdrawn".to_owned()
+        } else if self.is_without_bucket() {
+            "no-bucket".to_owned()
+        } else {
+            self.state.to_lowercase()
+        }
+    }
 }
 
 fn cells(member: &Member) -> [String; 6] {
     [
         member.id.clone(),
-        if member.is_withdrawn() { "withdrawn".to_owned() } else { member.state.to_lowercase() },
+        member.shown_state(),
         member.http_address.clone(),
         member.zone.clone(),
         member.version.clone(),
         member.roles.join(","),
     ]
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_member_without_its_bucket_is_shown_as_such_unless_it_has_a_worse_fault() {
+        for (state, withdrawn, lacks_bucket, shown) in [
+            ("ACTIVE", false, false, "active"),
+            ("ACTIVE", false, true, "no-bucket"),
+            ("ACTIVE", true, true, "withdrawn"),
+            ("UNHEALTHY", true, true, "unhealthy"),
+        ] {
+            let member = json!({
+                "id": "a", "state": state, "healthy": state == "ACTIVE", "withdrawn": withdrawn, "lacks_bucket": lacks_bucket,
+                "roles": [], "zone": "", "version": "", "http_address": "",
+            });
+            assert_eq!(cells(&serde_json::from_value(member).unwrap())[1], shown);
+        }
+    }
 }

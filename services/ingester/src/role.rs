@@ -35,6 +35,8 @@ const RETRY_DELAY: Duration = Duration::from_secs(2);
 const LAST_QUERIES: Duration = Duration::from_secs(2);
 /// Interval at which an ingester checks whether the copy has its whole log.
 const CLAIM_INTERVAL: Duration = Duration::from_millis(250);
+/// A push that takes long waits for the bucket if the WAL archive is this far behind.
+const SLOW_COPY: Duration = Duration::from_secs(1);
 /// The work for any profile, as a size of its file.
 const PROFILE_OVERHEAD_BYTES: u64 = 1024;
 /// Pushes that are decoded at a time, for each core. A second one keeps the core busy between two turns.
@@ -289,6 +291,23 @@ impl IngesterRole {
         self.admission.admit(tenant, bytes, time_left).await.map(Some)
     }
 
+    /// Returns shortly before the caller gives up a push, if that has waited for the bucket. The caller would otherwise take this
+    /// process for unreachable.
+    async fn until_bucket_is_late(&self, tenant: &TenantId, time_left: Option<Duration>) -> Fault {
+        let Some(time_left) = time_left else { return std::future::pending().await };
+        let mut has_waited = false;
+        // A push can wait for the index first, and then for the archive.
+        for _ in 0..3 {
+            tokio::time::sleep(time_left * 3 / 10).await;
+            has_waited |= self.engine.stats().copy_lag >= SLOW_COPY
+                || self.writer.as_ref().is_some_and(|writer| writer.is_changing_index(tenant));
+        }
+        if !has_waited {
+            return std::future::pending().await;
+        }
+        Fault::of(FaultId::PushPending, "the bucket is slow, so the profile is not confirmed yet: send it again")
+    }
+
     fn is_degraded(&self) -> bool {
         self.engine.ready().is_err()
             || self.engine.is_log_copy_failing()
@@ -307,12 +326,18 @@ impl IngesterHandler for IngesterRole {
         time_left: Option<Duration>,
     ) -> Vec<UploadResult> {
         let bytes = uploads.iter().map(|upload| upload.profile.pprof.len() as u64 + PROFILE_OVERHEAD_BYTES).sum();
-        let mut results = match self.admit(tenant, bytes, time_left).await {
-            Ok(turn) => self.uploads.store(tenant, uploads, budget, turn).await,
-            Err(fault) => {
-                uploads.iter().map(|upload| UploadResult::refused(fault.again(), upload.profile.pprof.len())).collect()
-            }
+        let sizes: Vec<usize> = uploads.iter().map(|upload| upload.profile.pprof.len()).collect();
+        let store = async {
+            let turn = self.admit(tenant, bytes, time_left).await?;
+            Ok::<_, Fault>(self.uploads.store(tenant, uploads, budget, turn).await)
         };
+        let stored = tokio::select! {
+            biased;
+            stored = store => stored,
+            fault = self.until_bucket_is_late(tenant, time_left) => Err(fault),
+        };
+        let mut results = stored
+            .unwrap_or_else(|fault| sizes.iter().map(|size| UploadResult::refused(fault.again(), *size)).collect());
         let is_degraded = self.is_degraded();
         for result in &mut results {
             result.is_degraded = is_degraded;

@@ -84,6 +84,11 @@ impl IndexWriter {
         self.registrations.lock().entry(tenant.clone()).or_insert_with(new).clone()
     }
 
+    /// Whether the index of a tenant is being changed. Its pushes may wait for that.
+    pub(crate) fn is_changing_index(&self, tenant: &TenantId) -> bool {
+        self.registrations.lock().get(tenant).is_some_and(|registration| registration.edit.try_lock().is_err())
+    }
+
     /// Registers this ingester for profiles from `oldest_nanos` on, if necessary.
     async fn register(
         &self,

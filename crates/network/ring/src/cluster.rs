@@ -16,6 +16,8 @@ use crate::ring::Ring;
 
 /// Interval at which a cached ring is checked for expired heartbeats. They expire without a change of the member table.
 const HEALTH_CHECK: Duration = Duration::from_secs(1);
+/// A clock that differs by more counts as wrong.
+const MAX_SKEW_MS: i64 = 120_000;
 
 /// The members that gossip reports, and the hash rings computed from them.
 pub struct Cluster {
@@ -97,6 +99,12 @@ impl Cluster {
         skews.sort_unstable();
         let medians = [skews.len().saturating_sub(1) / 2, skews.len() / 2];
         medians.iter().filter_map(|at| skews.get(*at).copied()).min_by_key(|skew| skew.unsigned_abs()).unwrap_or(0)
+    }
+
+    /// Returns [`Cluster::clock_skew_ms`] if it is too large.
+    pub fn clock_error_ms(&self, me: &str) -> Option<i64> {
+        let skew_ms = self.clock_skew_ms(me);
+        (skew_ms.abs() > MAX_SKEW_MS).then_some(skew_ms)
     }
 
     /// Returns whether a member has sent a heartbeat within half the timeout.

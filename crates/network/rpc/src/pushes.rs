@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use axum::body::Body;
 use flamestore_model::{Fault, FaultId, TenantId};
-use http::header::USER_AGENT;
+use http::header::{CONNECTION, USER_AGENT};
 use http::{Extensions, HeaderValue, Request, Response, Uri};
 use parking_lot::{Mutex, MutexGuard};
 
@@ -14,6 +14,9 @@ use crate::errors::fault_of_response;
 /// Receives the pushes that have failed as a whole.
 pub trait PushObserver: Send + Sync + 'static {
     fn refused(&self, push: &PushFacts, fault: &Fault);
+
+    /// Whether the sender of a failed push should connect again, so that it can reach another process.
+    fn should_reconnect(&self) -> bool;
 }
 
 /// The facts about a push that are known so far.
@@ -76,8 +79,11 @@ impl<'a> PushWatch<'a> {
         PushWatch { observer, trace, fault: Some(fault) }
     }
 
-    pub(crate) fn finish(mut self, response: &Response<Body>) {
+    pub(crate) fn finish(mut self, response: &mut Response<Body>) {
         self.fault = fault_of_response(response);
+        if self.fault.is_some() && self.observer.should_reconnect() {
+            response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
+        }
     }
 }
 

@@ -8,8 +8,8 @@ use flamestore_recovery::probe_bucket;
 use crate::context::Context;
 use crate::node::TICK;
 
-/// Time without a successful probe after which the other members are told.
-const ANNOUNCE_AFTER: Duration = Duration::from_secs(3);
+/// Time without a successful probe after which the other members are told. A bucket with a latency of 3 s still works.
+const ANNOUNCE_AFTER: Duration = Duration::from_secs(5);
 /// A probe is replaced after this time, because it would wait longer and longer between its own attempts.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 const PROBE_PAUSE: Duration = Duration::from_secs(1);

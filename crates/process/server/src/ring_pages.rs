@@ -141,6 +141,7 @@ impl Page {
                 "heartbeat_ms": member.heartbeat_ms,
                 "clock_skew_ms": member.clock_skew_ms,
                 "withdrawn": member.is_withdrawn,
+                "lacks_bucket": member.lacks_bucket,
                 "copied_lsn": member.copied_lsn,
                 "share": share,
             })
@@ -169,7 +170,7 @@ impl Page {
                 if *healthy { "" } else { " class=bad" },
                 html_text(&member.id),
                 member.state,
-                if *healthy { "" } else { ", unhealthy" },
+                remark(member, *healthy),
                 roles.join(", "),
                 html_text(&member.zone),
                 html_text(&member.grpc_address),
@@ -202,6 +203,16 @@ impl Page {
              <button>Forget {id}</button> <a href=\"?\">Cancel</a></form>"
         );
         html
+    }
+}
+
+/// Returns the fault of a member, as an addition to its state.
+fn remark(member: &Member, is_healthy: bool) -> &'static str {
+    match member {
+        _ if !is_healthy => ", unhealthy",
+        Member { is_withdrawn: true, .. } => ", withdrawn",
+        Member { lacks_bucket: true, .. } => ", no bucket",
+        _ => "",
     }
 }
 

@@ -17,7 +17,6 @@ use calls::Calls;
 use minority::Minority;
 
 const INTERVAL: Duration = Duration::from_secs(1);
-const MAX_SKEW_MS: i64 = 120_000;
 /// The measured skew is wrong for some heartbeats after a pause of the process, or after a step of its clock.
 const SKEW_PATIENCE: Duration = Duration::from_secs(30);
 /// Time in which the peers announce a fault that all of them have.
@@ -36,7 +35,7 @@ impl Standing {
 impl Context {
     /// Returns the difference between the clock of this process and those of the others, if it is too large.
     pub fn clock_error_ms(&self) -> Option<i64> {
-        Some(self.cluster.clock_skew_ms(&self.me().id)).filter(|skew_ms| skew_ms.abs() > MAX_SKEW_MS)
+        self.cluster.clock_error_ms(&self.me().id)
     }
 }
 
