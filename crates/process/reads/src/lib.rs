@@ -31,7 +31,7 @@ impl SharedReads {
 
     async fn open(process: &Context) -> Result<Self, Fault> {
         let Context { config, clock, .. } = process;
-        let (querier, bucket, memory) = (&config.querier, process.bucket()?, &process.memory.budget);
+        let (querier, bucket, memory) = (&config.querier, process.bucket()?.for_queries(), &process.memory.budget);
         let mut disk_cache = None;
         if querier.disk_cache_bytes > 0 && config.target.runs(Role::StoreGateway) {
             match bucket.is_remote() {

@@ -145,7 +145,7 @@ async fn load_tenant(
     let hidden = hidden(&view.snapshot);
     let open = |meta: Meta| {
         let hidden = hidden.get(&meta.ulid).cloned().unwrap_or_default();
-        let block = Block::open((*bucket).clone(), tenant.clone(), Arc::new(meta), (*cache).clone())?;
+        let block = Block::open((*bucket).clone().for_queries(), tenant.clone(), Arc::new(meta), (*cache).clone())?;
         Ok::<_, Fault>(Arc::new(block.hiding(hidden)))
     };
     // Missing blocks stay in the list, so that answers over their time range are partial.

@@ -243,7 +243,8 @@ impl Store {
             took,
             covers: Duration::from_nanos(u64::try_from(covers).unwrap_or(0)),
         };
-        let block = Block::open(self.bucket.clone(), tenant.clone(), Arc::new(meta), self.reads.cache.clone())?;
+        let block =
+            Block::open(self.bucket.clone().for_queries(), tenant.clone(), Arc::new(meta), self.reads.cache.clone())?;
         self.swap(epoch, tenant, Some(Arc::new(block)));
         self.observer.flushed(tenant, &flushed);
         #[cfg(debug_assertions)]

@@ -242,7 +242,12 @@ impl Store {
         let hidden = hidden(now);
         let summaries = IndexSummaries::of(now);
         let open = |meta: &Meta| {
-            Block::open(self.bucket.clone(), tenant.clone(), meta.clone().into(), self.reads.cache.clone())
+            Block::open(
+                self.bucket.clone().for_queries(),
+                tenant.clone(),
+                meta.clone().into(),
+                self.reads.cache.clone(),
+            )
         };
         let origins: HashSet<&Origin> = now.origins().collect();
         let counts = |meta: &Meta| {

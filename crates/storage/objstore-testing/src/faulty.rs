@@ -26,8 +26,12 @@ pub enum Verdict {
     Pass,
     /// Fails without any effect.
     FailBefore,
-    /// Executes the call but returns an error, as if the response was lost.
+    /// Executes the call but returns an error, as if the connection broke.
     FailAfter,
+    /// Has no effect, and never returns.
+    LoseRequest,
+    /// Executes the call, and never returns.
+    LoseResponse,
     /// Fails without any effect, with a throttling error.
     Throttle,
     /// Reads return truncated data without an error. Other calls pass.
@@ -118,6 +122,11 @@ impl Faulty {
             Verdict::FailAfter => {
                 call.await?;
                 fail("after")
+            }
+            Verdict::LoseRequest => std::future::pending().await,
+            Verdict::LoseResponse => {
+                drop(call.await);
+                std::future::pending().await
             }
             Verdict::Throttle => fail("(too many requests) before"),
             lie => Ok((lie, call.await?)),

@@ -16,6 +16,7 @@ use flamestore_model::Fault;
 use futures::future::BoxFuture;
 use object_store::list::PaginatedListStore;
 use object_store::memory::InMemory;
+use object_store::multipart::MultipartStore;
 use object_store::path::Path;
 use object_store::{Error, ObjectStore, ObjectStoreExt, PutMode, PutOptions};
 
@@ -73,6 +74,10 @@ pub struct Bucket {
     remote: Option<Arc<Remote>>,
     /// `store`, if it lists in pages.
     paginated: Option<Arc<dyn PaginatedListStore>>,
+    /// `store`, if the parts of its uploads can be sent again.
+    multipart: Option<Arc<dyn MultipartStore>>,
+    /// See [`Bucket::for_queries`].
+    is_for_queries: bool,
     /// Limits concurrent requests. Only for remote stores.
     request_slots: Option<Arc<RequestSlots>>,
     observer: Option<(Arc<dyn BucketObserver>, Arc<dyn Clock>)>,
@@ -107,6 +112,8 @@ impl Bucket {
             keeps_folders: false,
             remote: None,
             paginated: None,
+            multipart: None,
+            is_for_queries: false,
             request_slots: None,
             observer: None,
             activity: Arc::default(),
@@ -117,7 +124,7 @@ impl Bucket {
 
     /// Creates a bucket for a remote store.
     pub(crate) fn remote(
-        store: Arc<impl ObjectStore + PaginatedListStore>,
+        store: Arc<impl ObjectStore + PaginatedListStore + MultipartStore>,
         remote: Remote,
         prefix: &str,
         deleted: DeletedObjects,
@@ -125,7 +132,8 @@ impl Bucket {
         let request_slots = Some(Arc::new(RequestSlots::new(remote::MAX_REQUESTS)));
         let remote = Some(Arc::new(remote));
         let paginated = Some(store.clone() as _);
-        Ok(Bucket { remote, paginated, request_slots, deleted, ..Self::new(store, prefix)? })
+        let multipart = Some(store.clone() as _);
+        Ok(Bucket { remote, paginated, multipart, request_slots, deleted, ..Self::new(store, prefix)? })
     }
 
     /// Sets the maximum number of concurrent requests of all clones, instead of [`remote::MAX_REQUESTS`]. The minimum
@@ -153,7 +161,20 @@ impl Bucket {
     pub fn through(mut self, around: impl FnOnce(Arc<dyn ObjectStore>) -> Arc<dyn ObjectStore>) -> Self {
         self.store = around(self.store);
         self.paginated = None;
+        self.multipart = None;
         self
+    }
+
+    /// Treats the store as remote, so that requests without a response are sent again. It is for tests that lose requests.
+    #[must_use]
+    pub fn hedged(self) -> Self {
+        Bucket { remote: Some(Arc::default()), ..self }
+    }
+
+    /// Returns the same bucket for reads that a user waits for. They fail after a few seconds of an outage.
+    #[must_use]
+    pub fn for_queries(self) -> Self {
+        Bucket { is_for_queries: true, ..self }
     }
 
     /// Marks the store as one that keeps folders after their last object was deleted.
@@ -174,7 +195,7 @@ impl Bucket {
     }
 
     pub(crate) fn credentials(&self) -> Option<&CredentialSource> {
-        self.remote.as_ref().map(|remote| &remote.credentials)
+        self.remote.as_ref()?.credentials.as_ref()
     }
 
     /// Returns whether the store is remote, so that every request costs a round trip.
@@ -318,9 +339,22 @@ impl Bucket {
         let new = self.path(to)?;
         let watch = self.watch(BucketOperation::Rename, 0);
         let _slot = self.slot().await;
-        let renamed = self.store.rename(&old, &new).await.map_err(|e| refusal::of(e, "rename", from));
+        let renamed = match self.remote {
+            Some(_) => self.copy_and_delete(&old, &new).await,
+            None => self.store.rename(&old, &new).await,
+        };
+        let renamed = renamed.map_err(|e| refusal::of(e, "rename", from));
         watch.done(renamed.is_err());
         renamed
+    }
+
+    /// Each step can be sent again, unlike the whole.
+    async fn copy_and_delete(&self, old: &Path, new: &Path) -> Result<(), Error> {
+        self.send(|| self.store.copy(old, new)).await?;
+        match self.send(|| self.store.delete(old)).await {
+            Err(Error::NotFound { .. }) => Ok(()),
+            deleted => deleted,
+        }
     }
 
     /// Deletes an empty folder if the store keeps such folders. It is not an error if the folder has objects or does
@@ -388,6 +422,7 @@ impl Bucket {
         F: Future<Output = Result<T, Error>>,
     {
         match &self.remote {
+            Some(remote) if self.is_for_queries => remote.query_wait.limit(remote.send(0, request)).await,
             Some(remote) => remote.send(0, request).await,
             None => request().await,
         }
@@ -409,7 +444,10 @@ impl Bucket {
 
     /// The client for uploads.
     fn writer(&self) -> &dyn ObjectStore {
-        self.checksums().and_then(Checksums::client).unwrap_or(&*self.store)
+        match self.checksums().and_then(Checksums::client) {
+            Some(client) => client,
+            None => &*self.store,
+        }
     }
 
     fn checksums(&self) -> Option<&Checksums> {

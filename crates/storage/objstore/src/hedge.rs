@@ -5,15 +5,16 @@
 
 use std::time::Duration;
 
-use futures::StreamExt;
-use futures::stream::FuturesUnordered;
+use futures::future::select_all;
 use object_store::Error;
 
 use crate::outage::Outage;
 
-/// Delay before the second request, beside the time for its body. It doubles with each further one.
+/// Delay before the second request, beside the time for its body. Each further delay is the time since the first request.
 const FIRST_WAIT: Duration = Duration::from_secs(2);
-/// Maximum number of concurrent copies of a request.
+/// Maximum delay, as a multiple of the first one.
+const MAX_WAITS: u32 = 4;
+/// Maximum number of concurrent copies of a request. A further one replaces the oldest, except for the first.
 const MAX_REQUESTS: usize = 4;
 /// Timeout of a request without a body or a response. It is longer than all connection attempts.
 const GIVE_UP_AFTER: Duration = Duration::from_secs(45);
@@ -29,12 +30,12 @@ where
 {
     let transfer = Duration::from_secs_f64(body_bytes as f64 / BYTES_PER_SECOND);
     let timeout = GIVE_UP_AFTER + transfer * SLOWEST_TRANSFER;
-    let mut under_way = FuturesUnordered::from_iter([request()]);
+    let mut under_way = vec![Box::pin(request())];
     let mut waited = Duration::ZERO;
-    let mut wait = FIRST_WAIT + transfer;
+    let first_wait = FIRST_WAIT + transfer;
     loop {
-        let answer = tokio::time::timeout(wait, under_way.next()).await;
-        if let Ok(Some(answer)) = answer {
+        let wait = waited.clamp(first_wait, first_wait * MAX_WAITS).min(timeout - waited);
+        if let Ok((answer, ..)) = tokio::time::timeout(wait, select_all(under_way.iter_mut())).await {
             return answer;
         }
         waited += wait;
@@ -43,10 +44,12 @@ where
             return Err(Error::Generic { store: "remote", source });
         }
         // Further copies would add to the load of a store that throttles.
-        if under_way.len() < MAX_REQUESTS && !outage.is_retrying() {
-            under_way.push(request());
+        if !outage.is_retrying() {
+            if under_way.len() == MAX_REQUESTS {
+                drop(under_way.remove(1));
+            }
+            under_way.push(Box::pin(request()));
         }
-        wait = (wait * 2).min(timeout - waited);
     }
 }
 
@@ -78,5 +81,20 @@ mod tests {
         assert_eq!(send(1 << 20, 1000).await, (3, 2));
         assert_eq!(send(8 << 20, 1000).await, (10, 2));
         assert_eq!(send(8 << 20, 9).await, (9, 1));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_request_succeeds_soon_after_a_time_in_which_all_were_lost() {
+        for (lost_seconds, seconds) in [(1, 2), (3, 4), (10, 16), (35, 40)] {
+            let started = Instant::now();
+            let request = || async {
+                if started.elapsed().as_secs() < lost_seconds {
+                    std::future::pending::<()>().await;
+                }
+                Ok(())
+            };
+            first_answer(&Outage::default(), 0, request).await.unwrap();
+            assert_eq!(started.elapsed().as_secs(), seconds);
+        }
     }
 }

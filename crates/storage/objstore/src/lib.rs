@@ -14,6 +14,7 @@ mod endpoint;
 mod hedge;
 mod outage;
 mod private_dir;
+mod query_wait;
 mod ranges;
 mod refusal;
 mod request_slots;

@@ -8,6 +8,7 @@ use object_store::{BackoffConfig, ClientOptions, Error, RetryConfig};
 use crate::credentials::CredentialSource;
 use crate::hedge;
 use crate::outage::Outage;
+use crate::query_wait::QueryWait;
 use crate::s3::Checksums;
 
 /// Maximum number of concurrent requests to one bucket. Other requests wait.
@@ -22,7 +23,8 @@ pub const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// Timeout for one request including its content. It is long enough for a large file over a slow connection. A
 /// request without a response is sent again earlier; see [`crate::hedge`].
 pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(120);
-/// A request that failed in the store or was throttled is repeated for this long; see [`crate::outage`].
+/// A request that failed in the store or was throttled is repeated for this long; see [`crate::outage`]. Queries give up
+/// earlier; see [`crate::query_wait`].
 pub const MAX_OUTAGE: Duration = Duration::from_secs(30);
 /// Number of quick retries that the client library adds, also in a longer outage.
 pub const MAX_RETRIES: usize = 5;
@@ -35,9 +37,11 @@ pub const FIRST_BACKOFF: Duration = Duration::from_millis(100);
 pub const MAX_BACKOFF: Duration = Duration::from_secs(5);
 
 /// The parts of a bucket that only a remote store has.
+#[derive(Default)]
 pub(crate) struct Remote {
     pub(crate) outage: Arc<Outage>,
-    pub(crate) credentials: CredentialSource,
+    pub(crate) query_wait: QueryWait,
+    pub(crate) credentials: Option<CredentialSource>,
     /// Only for S3.
     pub(crate) checksums: Option<Checksums>,
     /// Whether the provider bills every object for weeks, even if it is deleted earlier.
@@ -47,7 +51,7 @@ pub(crate) struct Remote {
 impl Remote {
     /// The HTTP clients of the store must report to `outage`.
     pub(crate) fn new(outage: Arc<Outage>, credentials: CredentialSource) -> Self {
-        Remote { outage, credentials, checksums: None, has_minimum_duration: false }
+        Remote { outage, credentials: Some(credentials), ..Remote::default() }
     }
 
     /// Sends a request, and sends it again if there is no response for a while.

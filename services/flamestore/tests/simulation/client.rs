@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use axum::body::Body;
 use bytes::Bytes;
+use flamestore_clock::{Rng, SeededRng};
 use flamestore_pprof::encode::PprofWriter;
 use flamestore_proto::push::v1::{PushRequest, RawProfileSeries, RawSample};
 use flamestore_proto::querier::v1::{SelectMergeStacktracesRequest, SelectMergeStacktracesResponse};
@@ -29,6 +30,12 @@ const TYPE: &str = "process_cpu:cpu:nanoseconds:cpu:nanoseconds";
 const TIMEOUT: Duration = Duration::from_secs(10);
 const DEBUG_INFO: &str = "debuginfo.v1alpha1.DebuginfoService";
 const BUILD_ID: &str = "0123456789abcdef";
+
+/// 128 kB of text that makes a profile large, and that compresses badly.
+static PADDING: LazyLock<String> = LazyLock::new(|| {
+    let rng = SeededRng::new(0);
+    (0..128_000).map(|_| char::from(b'!' + (rng.next_u64() % 90) as u8)).collect()
+});
 
 /// A library with one function.
 static LIBRARY: LazyLock<Vec<u8>> = LazyLock::new(|| {
@@ -52,6 +59,7 @@ pub(crate) struct Reply {
     pub(crate) missing: Option<String>,
     pub(crate) reports_loss: bool,
     pub(crate) reports_duplicates: bool,
+    pub(crate) closes_connection: bool,
     pub(crate) body: Bytes,
 }
 
@@ -89,9 +97,10 @@ impl Client {
             let reports = |kind: &str| text("x-flamestore-missing-kinds").is_some_and(|kinds| kinds.contains(kind));
             let reports_loss = reports("lost");
             let reports_duplicates = reports("deduplication");
+            let closes_connection = text("connection").is_some_and(|value| value == "close");
             let body = axum::body::to_bytes(Body::new(body), usize::MAX).await.unwrap();
             self.machine.running().await;
-            Reply { status: parts.status.as_u16(), missing, reports_loss, reports_duplicates, body }
+            Reply { status: parts.status.as_u16(), missing, reports_loss, reports_duplicates, closes_connection, body }
         };
         tokio::select! {
             biased;
@@ -107,6 +116,9 @@ impl Client {
             pprof.sample_type("cpu", "nanoseconds");
             pprof.period("cpu", "nanoseconds", SAMPLE_NANOS);
             pprof.time_nanos(profile.time_nanos);
+            if profile.is_large {
+                pprof.string(&PADDING);
+            }
             let frame = pprof.frame(&profile.number.to_string());
             pprof.sample(&[frame], &[SAMPLE_NANOS], &[]);
             let labels = [("__name__", "process_cpu".into()), ("service_name", format!("s{}", profile.service))];
@@ -129,6 +141,15 @@ impl Client {
 
     /// Returns how often each profile up to `until_ms` counts.
     pub(crate) async fn query(&self, tenant: usize, until_ms: i64) -> (Reply, BTreeMap<usize, i64>) {
+        self.query_within(tenant, until_ms, Duration::from_secs(8)).await
+    }
+
+    pub(crate) async fn query_within(
+        &self,
+        tenant: usize,
+        until_ms: i64,
+        timeout: Duration,
+    ) -> (Reply, BTreeMap<usize, i64>) {
         let request = SelectMergeStacktracesRequest {
             profile_type_id: TYPE.into(),
             label_selector: "{}".into(),
@@ -137,7 +158,7 @@ impl Client {
             ..Default::default()
         };
         let path = "/querier.v1.QuerierService/SelectMergeStacktraces";
-        let reply = self.post(tenant, path, "application/proto", request.encode_to_vec(), Duration::from_secs(8)).await;
+        let reply = self.post(tenant, path, "application/proto", request.encode_to_vec(), timeout).await;
         let response = SelectMergeStacktracesResponse::decode(reply.body.clone()).ok().filter(|_| reply.status == 200);
         let graph = response.and_then(|response| response.flamegraph).unwrap_or_default();
         let nodes = graph.levels.iter().skip(1).flat_map(|level| level.values.chunks(4));
@@ -199,6 +220,13 @@ impl Client {
             has("settings.v1.RecordingRulesService/ListRecordingRules").await?,
             has(&format!("{DEBUG_INFO}/ListDebuginfo")).await?,
         ])
+    }
+
+    /// Returns the number of members that are listed as lacking their bucket.
+    pub(crate) async fn members_without_bucket(&self) -> usize {
+        let reply = self.send(0, Request::get("/memberlist?format=json"), Vec::new(), TIMEOUT).await;
+        let list: Value = serde_json::from_slice(&reply.body).unwrap();
+        list["shards"].as_array().unwrap().iter().filter(|member| member["lacks_bucket"] == true).count()
     }
 
     pub(crate) async fn is_ready(&self) -> bool {

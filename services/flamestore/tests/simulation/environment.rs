@@ -8,7 +8,7 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use flamestore_clock::{Clock, Rng, SeededRng};
-use flamestore_objstore::Bucket;
+use flamestore_objstore::{Bucket, BucketOperation};
 use flamestore_objstore_testing::{Faulty, Verdict};
 use flamestore_remote::{Network, PeerConnection, not_connected};
 use flamestore_ring::SimulatedNetwork;
@@ -74,6 +74,9 @@ pub(crate) struct World {
     pub(crate) gossip: Arc<SimulatedNetwork>,
     pub(crate) store: Arc<Store>,
     pub(crate) listeners: Arc<Listeners>,
+    /// Whether processes that start from now on send a request to the bucket again if it gets no response. That would defeat a
+    /// [hold](crate::hold).
+    pub(crate) hedges: AtomicBool,
     paused: Arc<PausedClock>,
 }
 
@@ -103,7 +106,7 @@ impl World {
                 beating.heartbeat();
             }
         });
-        Arc::new(World { seed, clock, gossip, store, listeners, paused })
+        Arc::new(World { seed, clock, gossip, store, listeners, hedges: false.into(), paused })
     }
 
     pub(crate) fn elapsed(&self) -> Duration {
@@ -135,6 +138,9 @@ pub(crate) struct Condition {
     pub(crate) is_disk_full: bool,
     /// The shares of its bucket requests that fail before and after their effect, in percent.
     pub(crate) bucket_errors: (u64, u64),
+    /// Of so many bucket requests with the same operation, one is lost without an error, or its response is. 0 loses none.
+    pub(crate) bucket_loses_one_in: u64,
+    pub(crate) bucket_delay: Duration,
 }
 
 /// The surroundings of one run of a process.
@@ -147,6 +153,9 @@ pub(crate) struct Machine {
     pub(crate) is_impaired: AtomicBool,
     /// The number of responses that its calls have got, by gRPC method.
     responses: Mutex<HashMap<String, u64>>,
+    /// The number of its bucket requests that could be lost, by operation.
+    lossy_requests: Mutex<HashMap<BucketOperation, u64>>,
+    pub(crate) losses: Mutex<Vec<(BucketOperation, Verdict)>>,
 }
 
 impl Machine {
@@ -159,6 +168,8 @@ impl Machine {
             condition: Default::default(),
             is_impaired: AtomicBool::default(),
             responses: Mutex::default(),
+            lossy_requests: Mutex::default(),
+            losses: Mutex::default(),
         })
     }
 
@@ -199,28 +210,47 @@ impl Machine {
         to.running().await;
     }
 
+    /// Responses and requests are lost in turns.
+    fn loss(&self, operation: BucketOperation) -> Option<Verdict> {
+        let one_in = self.now().bucket_loses_one_in;
+        if one_in == 0 {
+            return None;
+        }
+        let mut requests = self.lossy_requests.lock();
+        let number = requests.entry(operation).or_default();
+        *number += 1;
+        if *number % one_in != one_in / 2 {
+            return None;
+        }
+        let verdict = if (*number / one_in).is_multiple_of(2) { Verdict::LoseResponse } else { Verdict::LoseRequest };
+        self.losses.lock().push((operation, verdict));
+        Some(verdict)
+    }
+
     pub(crate) fn bucket(self: &Arc<Self>) -> Bucket {
         let machine = self.clone();
-        let objects = self.world.upgrade().unwrap().store.clone();
-        let faulty = Faulty::by_rule(objects, move |operation, key| {
+        let world = self.world.upgrade().unwrap();
+        let faulty = Faulty::by_rule(world.store.clone(), move |operation, key| {
             let purpose =
                 key.as_ref().bytes().fold(operation as u64, |sum, byte| sum.wrapping_mul(31) ^ u64::from(byte));
             match (machine.random(purpose, 100), machine.now().bucket_errors) {
                 (n, (before, _)) if n < before => Verdict::FailBefore,
                 (n, (before, after)) if n < before + after => Verdict::FailAfter,
-                _ => Verdict::Pass,
+                _ => machine.loss(operation).unwrap_or(Verdict::Pass),
             }
         });
         let machine = self.clone();
         let delayed = faulty.delayed(move |operation| {
             let machine = machine.clone();
             async move {
-                sleep(Duration::from_millis(5 + machine.random(operation as u64, 40))).await;
+                sleep(Duration::from_millis(5 + machine.random(operation as u64, 40)) + machine.now().bucket_delay)
+                    .await;
                 machine.running().await;
             }
             .boxed()
         });
-        Bucket::new(Arc::new(delayed), "").unwrap()
+        let bucket = Bucket::new(Arc::new(delayed), "").unwrap();
+        if world.hedges.load(Ordering::Relaxed) { bucket.hedged() } else { bucket }
     }
 
     async fn call(self: Arc<Self>, address: String, request: Request<Body>) -> Result<Response<Body>, Status> {

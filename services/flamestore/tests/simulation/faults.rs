@@ -1,5 +1,6 @@
 //! The faults of a run. Each one begins, lasts for a while under load, and ends.
 
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use tokio::time::sleep;
@@ -241,10 +242,16 @@ impl Scenario {
     }
 
     async fn fail_bucket_for_all(&mut self) -> Result<(), String> {
-        let bucket_errors = [(100, 0), (15, 15)][self.random(2) as usize];
-        self.note(format!("bucket errors {bucket_errors:?} for all"));
+        let healthy = Condition::default();
+        let condition = match self.random(if self.world.hedges.load(Ordering::Relaxed) { 4 } else { 2 }) {
+            0 => Condition { bucket_errors: (100, 0), ..healthy },
+            1 => Condition { bucket_errors: (15, 15), ..healthy },
+            2 => Condition { bucket_loses_one_in: 1, ..healthy },
+            _ => Condition { bucket_loses_one_in: 10, ..healthy },
+        };
+        self.note(format!("all: {condition:?}"));
         let all = [self.running(INGESTER), self.running(FRONT)].concat();
-        all.iter().for_each(|at| self.process(*at).set(Condition { bucket_errors, ..Condition::default() }, false));
+        all.iter().for_each(|at| self.process(*at).set(condition, false));
         self.last().await?;
         all.iter().for_each(|at| self.process(*at).set(Condition::default(), false));
         Ok(())

@@ -14,6 +14,8 @@ pub(crate) struct Profile {
     pub(crate) time_nanos: i64,
     pub(crate) is_folded: bool,
     pub(crate) is_expired: bool,
+    /// It has the size of a real profile.
+    pub(crate) is_large: bool,
     /// The number of separate profiles with this content: those that were sent, and the times of the acknowledged ones.
     pub(crate) sent: i64,
     pub(crate) acknowledged: Vec<Duration>,

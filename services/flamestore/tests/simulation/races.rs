@@ -1,6 +1,8 @@
 //! Races that random faults reach only rarely. Each test forces one order of steps, asserts that the processes have taken
 //! them in this order, and then checks the answers. The seed chooses only the delays.
 
+mod bucket;
+mod clocks;
 mod cluster;
 mod disks;
 mod restores;

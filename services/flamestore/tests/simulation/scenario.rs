@@ -133,6 +133,10 @@ impl Scenario {
     }
 
     async fn run(&mut self, plan: Plan) -> Result<(), String> {
+        // The remainder of the first division selects the mode.
+        let has_two_faults = matches!(plan, Plan::Random) && (self.world.seed / 3).is_multiple_of(2);
+        // Actions may hold requests.
+        self.world.hedges.store(has_two_faults, Ordering::Relaxed);
         for target in [INGESTER, INGESTER, INGESTER, FRONT, FRONT] {
             let pod = self.add_pod(target);
             self.start(pod).await?;
@@ -142,8 +146,7 @@ impl Scenario {
             Plan::Only(action) => action,
             Plan::Random => {
                 self.survive_fault().await?;
-                // The remainder of the first division selects the mode.
-                if (self.world.seed / 3).is_multiple_of(2) {
+                if has_two_faults {
                     return self.survive_fault().await;
                 }
                 self.random_action()
@@ -273,6 +276,7 @@ impl Scenario {
             service: self.random(SERVICES),
             time_nanos: self.world.clock.now_nanos() - age_hours * HOUR_NANOS,
             is_expired: age_hours > RETENTION_HOURS,
+            is_large: model.profiles.len().is_multiple_of(8),
             sent: 1,
             is_in_flight: true,
             ..Profile::default()
@@ -514,7 +518,7 @@ pub(crate) async fn check(
     let retired_after = model.lock().retired_after;
     let until_ms = world.clock.now_millis() + if is_of_the_past { -3_600_000 } else { 600_000 };
     // Costs come from summaries. They show which profiles count, but not how often.
-    let (Reply { status, missing, reports_loss, reports_duplicates, body }, counts) = if is_large(world.seed)
+    let (Reply { status, missing, reports_loss, reports_duplicates, body, .. }, counts) = if is_large(world.seed)
         && is_of_the_past
     {
         let (reply, numbers) = client.costs(tenant, until_ms).await;

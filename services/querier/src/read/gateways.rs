@@ -9,13 +9,14 @@ use flamestore_block::{Block, Hidden, Meta, Ulid};
 use flamestore_contract::{AnswerStream, BlockRef, DeletedProfiles, InstanceShare, Query, Scope, produce};
 use flamestore_index::hidden;
 use flamestore_model::labels::names::SERVICE_NAME;
-use flamestore_model::{Fault, TenantId};
+use flamestore_model::{Fault, FaultId, Missing, TenantId};
 use flamestore_remote::{Failover, no_member};
 use flamestore_ring::{Ring, Role, key};
 use futures::StreamExt;
 
+use super::WITHOUT_INDEX;
 use super::layout::{Layout, Owner, member_indexes, window_of};
-use super::sources::Sources;
+use super::sources::{Sources, forward, unanswered};
 
 /// Number of `meta.json` files that a read fetches concurrently.
 const PARALLEL_METAS: usize = 64;
@@ -172,7 +173,23 @@ impl Sources<'_> {
             }
             members.sort_by_cached_key(|member| peers.is_avoided(member));
             let scope = &Scope::Blocks(blocks);
-            Failover::new(peers, Role::StoreGateway, members).read(tenant, |_| scope, &queries, &out).await
+            let failover = Failover::new(peers, Role::StoreGateway, members);
+            let queries = &*queries;
+            if self.listed.seq != WITHOUT_INDEX {
+                return failover.read(tenant, |_| scope, queries, &out).await;
+            }
+            // The answer is partial anyway, so it does not wait until the store-gateways have given up the bucket too.
+            let failover = failover.without_bucket();
+            let parts = produce(|out| async move { failover.read(tenant, |_| scope, queries, &out).await });
+            let mut pending = queries;
+            match forward(parts, &mut pending, &out).await {
+                Err(fault) if fault.id == FaultId::PartUnreachable => {}
+                ended => return ended,
+            }
+            for _ in pending {
+                out.send(unanswered(Some(Missing::Bucket))).await;
+            }
+            Ok(())
         })
     }
 }

@@ -3,15 +3,13 @@
 use std::time::Duration;
 
 use async_trait::async_trait;
-use flamestore_contract::{
-    Answer, AnswerPart, AnswerSender, AnswerStream, Query, Reader, Scope, Unlisted, combine, next_part, produce,
-};
+use flamestore_contract::{AnswerSender, AnswerStream, Query, Reader, Scope, Unlisted, combine, produce};
 use flamestore_index::{Writer, part_of};
 use flamestore_model::{Fault, FaultId, Missing, TenantId};
 use flamestore_remote::{Failover, is_unreachable};
 use flamestore_ring::{Member, Ring, Role, key};
 
-use super::sources::Sources;
+use super::sources::{Sources, forward, unanswered};
 use super::{Shared, WITHOUT_INDEX};
 
 /// Each one that is asked replays the log, so a slow bucket must not pass a query to all ingesters.
@@ -47,13 +45,7 @@ impl Sources<'_> {
                     tracing::info!(%tenant, ingester = writer.ingester, %why, "cannot read an ingester");
                 }
                 for partial in pending.iter().map(lacks) {
-                    let completeness = partial.then(|| Missing::ingester(&writer.ingester)).into_iter().collect();
-                    out.send(AnswerPart {
-                        answer: Answer { completeness, ..Answer::whole(None) },
-                        is_last: true,
-                        memory: None,
-                    })
-                    .await;
+                    out.send(unanswered(partial.then(|| Missing::ingester(&writer.ingester)))).await;
                 }
                 Ok(())
             })
@@ -87,15 +79,8 @@ impl Sources<'_> {
         let copy = &Scope::Copy { ingester: writer.ingester.clone(), unlisted };
         let scope_of = move |member: &Member| if member.id == writer.ingester { own } else { copy };
         let queries = *pending;
-        let mut parts = produce(|out| async move { failover.read(tenant, scope_of, queries, &out).await });
-        while !pending.is_empty() {
-            let part = next_part(&mut parts).await?;
-            if part.is_last {
-                *pending = &pending[1..];
-            }
-            out.send(part).await;
-        }
-        Ok(())
+        let parts = produce(|out| async move { failover.read(tenant, scope_of, queries, &out).await });
+        forward(parts, pending, out).await
     }
 
     /// All queriers ask them in the same order, so that a log is replayed once.

@@ -1,9 +1,11 @@
 //! Reads from the ingesters and store-gateways of one snapshot, with one call to each.
 
 use async_trait::async_trait;
-use flamestore_contract::{AnswerSender, AnswerStream, MergeLimits, Query, Reader, combine, next_part};
+use flamestore_contract::{
+    Answer, AnswerPart, AnswerSender, AnswerStream, MergeLimits, Query, Reader, combine, next_part,
+};
 use flamestore_index::Snapshot;
-use flamestore_model::{Fault, TenantId};
+use flamestore_model::{Fault, Missing, TenantId};
 use futures::future::try_join_all;
 use futures::{StreamExt, stream};
 
@@ -42,6 +44,28 @@ impl Sources<'_> {
     pub(super) fn merge_limits(&self) -> MergeLimits {
         MergeLimits { max_bytes: self.shared.max_merge_bytes, parallel: usize::MAX }
     }
+}
+
+/// Sends the answers of one source, and removes the queries that it has answered from `pending`.
+pub(super) async fn forward(
+    mut parts: AnswerStream<'_>,
+    pending: &mut &[Query],
+    out: &AnswerSender,
+) -> Result<(), Fault> {
+    while !pending.is_empty() {
+        let part = next_part(&mut parts).await?;
+        if part.is_last {
+            *pending = &pending[1..];
+        }
+        out.send(part).await;
+    }
+    Ok(())
+}
+
+/// Stands for the answer of a source that cannot be read.
+pub(super) fn unanswered(missing: Option<Missing>) -> AnswerPart {
+    let answer = Answer { completeness: missing.into_iter().collect(), ..Answer::whole(None) };
+    AnswerPart { answer, is_last: true, memory: None }
 }
 
 /// Waits for the first part of each ingester. A list cannot start again after its first part, so all reasons for a newer

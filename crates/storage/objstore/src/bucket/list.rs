@@ -6,10 +6,10 @@
 use flamestore_model::Fault;
 use futures::future::BoxFuture;
 use futures::stream::{self, BoxStream};
-use futures::{StreamExt, TryStreamExt};
+use futures::{FutureExt, StreamExt, TryStreamExt};
 use object_store::list::PaginatedListOptions;
 use object_store::path::{DELIMITER, Path};
-use object_store::{Error, ListResult};
+use object_store::{Error, ListResult, ObjectMeta};
 
 use super::{Bucket, Object};
 use crate::observe::BucketOperation;
@@ -31,6 +31,7 @@ impl Bucket {
         let options = PaginatedListOptions { offset: after.as_ref().map(Path::to_string), ..Default::default() };
         let objects = match self.pages(&path, options) {
             Some(pages) => pages.map_ok(|page| stream::iter(page.objects).map(Ok)).try_flatten().boxed(),
+            None if self.is_remote() => self.list_at_once(path),
             None => self.store.list(Some(&path)),
         };
         let (this, name) = (self.clone(), folder.to_owned());
@@ -54,7 +55,7 @@ impl Bucket {
             let options = PaginatedListOptions { delimiter: Some(DELIMITER.into()), ..Default::default() };
             let listed = match self.pages(&path, options) {
                 Some(pages) => pages.map_ok(|page| page.common_prefixes).try_concat().await,
-                None => self.store.list_with_delimiter(Some(&path)).await.map(|all| all.common_prefixes),
+                None => self.send(|| self.store.list_with_delimiter(Some(&path))).await.map(|all| all.common_prefixes),
             };
             let listed = match listed {
                 // A missing folder counts as empty.
@@ -69,6 +70,13 @@ impl Bucket {
         })
     }
 
+    /// Lists a folder of a remote store that has no pages, as one request.
+    fn list_at_once(&self, folder: Path) -> BoxStream<'static, Result<ObjectMeta, Error>> {
+        let this = self.clone();
+        let all = async move { this.send(|| this.store.list(Some(&folder)).try_collect::<Vec<_>>().boxed()).await };
+        stream::once(all).map_ok(|objects| stream::iter(objects).map(Ok)).try_flatten().boxed()
+    }
+
     /// Returns `None` if the store does not list in pages.
     fn pages(
         &self,
@@ -76,13 +84,13 @@ impl Bucket {
         first: PaginatedListOptions,
     ) -> Option<BoxStream<'static, Result<ListResult, Error>>> {
         let prefix = (!folder.as_ref().is_empty()).then(|| format!("{folder}{DELIMITER}"));
-        let start = (self.remote.clone()?, self.paginated.clone()?, prefix, Some(first));
-        let pages = stream::try_unfold(start, |(remote, store, prefix, options)| async move {
+        let start = (self.clone(), self.paginated.clone()?, prefix, Some(first));
+        let pages = stream::try_unfold(start, |(this, store, prefix, options)| async move {
             let Some(options) = options else { return Ok(None) };
-            let page = remote.send(0, || store.list_paginated(prefix.as_deref(), options.clone())).await?;
+            let page = this.send(|| store.list_paginated(prefix.as_deref(), options.clone())).await?;
             let token = page.page_token.filter(|token| !token.is_empty());
             let next = token.map(|token| PaginatedListOptions { page_token: Some(token), ..options });
-            Ok(Some((page.result, (remote, store, prefix, next))))
+            Ok(Some((page.result, (this, store, prefix, next))))
         });
         Some(pages.boxed())
     }

@@ -15,7 +15,7 @@ use crate::observe::BucketOperation;
 use crate::{ranges, refusal};
 
 /// Maximum wait for the next bytes of a response from a remote store, before the request is repeated.
-const MAX_STALL: Duration = Duration::from_secs(10);
+const MAX_STALL: Duration = Duration::from_secs(4);
 /// Number of consecutive stalled responses before a read fails.
 const MAX_STALLS: u32 = 3;
 
@@ -123,7 +123,7 @@ impl Bucket {
     /// The error for a response with too few bytes. Checks whether the object or only the response is too short.
     async fn cut_short(&self, path: &Path, key: &str, reads: &[Range<u64>]) -> Fault {
         let end = reads.iter().map(|r| r.end).max().unwrap_or(0);
-        match self.store.head(path).await {
+        match self.send(|| self.store.head(path)).await {
             Ok(meta) if meta.size < end => too_short(key, end),
             Ok(_) => refusal::retryable(key, "was received only in part"),
             Err(e) => refusal::of(e, "read the metadata of", key),
@@ -133,7 +133,9 @@ impl Bucket {
     /// Stores use different errors for a range after the end of an object, so this checks the size of the object.
     async fn refused_range(&self, e: Error, path: &Path, key: &str, reads: &[Range<u64>]) -> Fault {
         let end = reads.iter().map(|r| r.end).max().unwrap_or(0);
-        if !matches!(e, Error::NotFound { .. }) && self.store.head(path).await.is_ok_and(|meta| meta.size < end) {
+        if !matches!(e, Error::NotFound { .. })
+            && self.send(|| self.store.head(path)).await.is_ok_and(|meta| meta.size < end)
+        {
             return too_short(key, end).caused_by(e);
         }
         refusal::of(e, "read ranges of", key)

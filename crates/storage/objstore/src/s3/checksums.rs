@@ -5,8 +5,8 @@
 
 use std::sync::OnceLock;
 
+use object_store::Error;
 use object_store::aws::{AmazonS3, AmazonS3Builder, Checksum};
-use object_store::{Error, ObjectStore};
 
 pub(crate) struct Checksums {
     builder: AmazonS3Builder,
@@ -20,8 +20,8 @@ impl Checksums {
     }
 
     /// The client that sends checksums. `None` while the store needs none.
-    pub(crate) fn client(&self) -> Option<&dyn ObjectStore> {
-        Some(self.client.get()?.as_ref()?)
+    pub(crate) fn client(&self) -> Option<&AmazonS3> {
+        self.client.get()?.as_ref()
     }
 
     /// Turns checksums on if the error of an upload asks for them. Returns whether the upload should be repeated.

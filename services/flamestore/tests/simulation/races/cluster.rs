@@ -99,7 +99,7 @@ impl Cluster {
     pub(super) fn profile(&mut self, service: u64) -> Profile {
         self.profiles += 1;
         let time_nanos = self.world.clock.now_nanos();
-        Profile { number: self.profiles, tenant: TENANT, service, time_nanos, ..Profile::default() }
+        Profile { number: self.profiles, tenant: TENANT, service, time_nanos, is_large: true, ..Profile::default() }
     }
 
     pub(super) fn hold(&self, is_wanted: impl Fn(Request) -> bool + Send + 'static) -> Hold {
@@ -192,6 +192,12 @@ impl Member {
 
     pub(super) async fn query_until(&self, until_ms: i64) -> Answer {
         let (reply, counts) = self.client().query(TENANT, until_ms).await;
+        Answer { reply, counts }
+    }
+
+    pub(super) async fn query_within(&self, timeout: Duration) -> Answer {
+        let until_ms = self.process.context.clock.now_millis() + 1;
+        let (reply, counts) = self.client().query_within(TENANT, until_ms, timeout).await;
         Answer { reply, counts }
     }
 
