@@ -287,8 +287,12 @@ pub(crate) async fn grow(held: &mut Reservation, more: usize) -> Result<(), Faul
 pub(crate) fn check_fits(budget: &Budget, bytes: usize) -> Result<(), Fault> {
     let most = budget.max_bytes().max(budget.whole_bytes() / 4 * LARGEST_QUARTERS);
     if bytes > most {
-        let found = format_args!("reading the stacks of one service of one block takes {bytes} bytes of memory");
-        return Err(Fault::over(FaultId::MergeTooLarge, found, format_args!("{most} bytes (memory_limit)")));
+        // A block has one tree for all profiles of a service, so a narrower query would need as much.
+        let message = format!(
+            "reading the stacks of one service of one block takes {bytes} bytes of memory, and this process has {most} for a \
+             read: raise its memory_limit to that of the ingesters, or leave out that service or the time of that block"
+        );
+        return Err(Fault::of(FaultId::MergeTooLarge, message));
     }
     Ok(())
 }
@@ -343,6 +347,7 @@ mod tests {
         drop(alone);
         let fault = reserve(&queries, 80 << 20).await.unwrap_err();
         assert_eq!(fault.id, FaultId::MergeTooLarge, "{fault}");
+        assert!(fault.message.contains("raise its memory_limit"), "{fault}");
         assert_eq!(queries.used_bytes(), 0);
     }
 }
