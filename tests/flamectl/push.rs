@@ -190,6 +190,49 @@ fn the_allocations_in_successive_heap_files_of_go_count_once() {
 }
 
 #[test]
+fn a_heap_file_without_a_known_predecessor_has_a_caveat() {
+    let mut server = Server::start(&[]);
+    let push = |server: &Server, kib: i64, from: &str| {
+        let words = ["push", "-", "--service", "a", "--from", from];
+        run_at(&format!("http://{}", server.http()), &words, &heap_of_go(kib, 1, 0)).text();
+    };
+    let has_caveat = |server: &Server, profile_type: &str, from: &str| {
+        let words = ["query", "a", "--type", profile_type, "--from", from, "-o", "json"];
+        run(server, &words).text().contains("since-start")
+    };
+    for (kib, minutes) in [(1000, 50), (1060, 49), (1120, 48), (1180, 47)] {
+        push(&server, kib, &format!("now-{minutes}m"));
+    }
+    assert!(has_caveat(&server, "alloc_space", "now-1h"));
+    assert!(!has_caveat(&server, "inuse_space", "now-1h"));
+    assert!(!has_caveat(&server, "alloc_space", "now-48m"));
+
+    server.stop();
+    server.start_again();
+    push(&server, 1240, "now-46m");
+    assert!(has_caveat(&server, "alloc_space", "now-48m"));
+}
+
+#[test]
+fn a_sum_of_different_events_has_a_caveat() {
+    let server = Server::start(&[]);
+    let url = format!("http://{}", server.http());
+    for (service, event) in [("a", "cycles"), ("a", "page-faults"), ("b", "cycles"), ("c", "page-faults")] {
+        let words = ["push", "-", "--service", service, "--units", event, "--from", "now-2m", "--until", "now-1m"];
+        run_at(&url, &words, b"main 5\n").text();
+    }
+    for (selector, is_mixed) in [
+        (r#"{service_name="a"}"#, true),
+        (r#"{service_name="a",perf_event="cycles"}"#, false),
+        (r#"{service_name="b"}"#, false),
+        (r#"{service_name=~"b|c"}"#, true),
+    ] {
+        let ran = run(&server, &["query", selector, "--type", "perf:events:count::"]);
+        assert_eq!(ran.text().contains("Mixed events"), is_mixed, "{selector}: {ran:?}");
+    }
+}
+
+#[test]
 fn a_heap_fetched_with_seconds_has_only_allocations() {
     let server = Server::start(&[]);
     let words = ["push", "-", "--service", "a", "-o", "json", "--from", "now-1m"];

@@ -182,6 +182,21 @@ impl Mark {
         text: "In some minutes, the counts of requests do not fit the profiles, as after a spike of a counter. The \
                requests and the cost of each follow from the other minutes.",
     };
+    pub const SINCE_START: Mark = Mark {
+        bit: 25,
+        id: "since-start",
+        title: "Since the start of a process",
+        names_type: false,
+        text: "The server knew no earlier file of a Go process, so one file counts all allocations or waits since the \
+               process started. The rate is too high there, and a total can have that time twice.",
+    };
+    pub const MIXED_EVENTS: Mark = Mark {
+        bit: 26,
+        id: "mixed-events",
+        title: "Mixed events",
+        names_type: false,
+        text: "The figures add up different events, such as cycles and page faults. Select one with the label perf_event.",
+    };
     pub const REDUCED_PROFILES: Mark = Mark {
         bit: 24,
         id: "reduced-profiles",
@@ -191,7 +206,7 @@ impl Mark {
                the figures of rare stacks can be estimates.",
     };
 
-    pub const ALL: [Mark; 22] = [
+    pub const ALL: [Mark; 24] = [
         Mark::GUESSED_DURATION,
         Mark::ASSUMED_RATE,
         Mark::ASSUMED_CLOCK,
@@ -214,6 +229,8 @@ impl Mark {
         Mark::POSSIBLE_PAUSES,
         Mark::REFUSED_PROFILES,
         Mark::REDUCED_PROFILES,
+        Mark::SINCE_START,
+        Mark::MIXED_EVENTS,
     ];
 
     pub fn with_id(id: &str) -> Option<Mark> {

@@ -23,7 +23,7 @@ pub const ASSUMED_LABEL: &str = "__assumed__";
 pub const ASSUMED_DURATION: &str = "duration";
 pub const ASSUMED_RATE: &str = "rate";
 pub const ASSUMED_CLOCK: &str = "clock";
-const ASSUMPTIONS: [(&str, Mark); 7] = [
+const ASSUMPTIONS: [(&str, Mark); 8] = [
     (ASSUMED_DURATION, Mark::GUESSED_DURATION),
     (ASSUMED_RATE, Mark::ASSUMED_RATE),
     (ASSUMED_CLOCK, Mark::ASSUMED_CLOCK),
@@ -31,6 +31,7 @@ const ASSUMPTIONS: [(&str, Mark); 7] = [
     (Mark::JDK_SAMPLER.id, Mark::JDK_SAMPLER),
     (Mark::CUT_STACKS.id, Mark::CUT_STACKS),
     (Mark::REDUCED_PROFILES.id, Mark::REDUCED_PROFILES),
+    (Mark::SINCE_START.id, Mark::SINCE_START),
 ];
 
 /// A profile stands for at most an hour, with some delay, because a query looks only that far before its range.
@@ -45,6 +46,9 @@ pub const MARK_LABELS: [&str; 7] =
 /// The longest usual duration of a profile, in milliseconds. A short range can lie within a profile whose time is this much
 /// before or after it.
 pub const USUAL_DURATION_MS: i64 = 300_000;
+
+/// The event that a profile of perf or async-profiler counts, such as `cycles`.
+pub const PERF_EVENT: &str = "perf_event";
 
 /// The name of a Java thread without its numbers.
 pub const THREAD_POOL_LABEL: &str = "thread_pool";

@@ -2,13 +2,14 @@
 
 use bytes::Bytes;
 use flamestore_model::meaning::most_useful;
+use flamestore_model::senders::PERF_EVENT;
 use flamestore_model::{Fault, ProfileType};
 use flamestore_pprof::Profile;
 
 use crate::app_name::AppName;
 use crate::caps::DecodeLimits;
 use crate::detect::{self, Format};
-use crate::ingest::{PERF_EVENT, Upload};
+use crate::ingest::Upload;
 use crate::ingested::{Ingested, Notes};
 
 /// The format, the profiles and the notes of a file.

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use flamestore_model::labels::names;
 use flamestore_model::marks::Mark;
-use flamestore_model::senders::{ASSUMED_LABEL, INTERVAL_LABEL};
+use flamestore_model::senders::{ASSUMED_LABEL, INTERVAL_LABEL, PERF_EVENT};
 use flamestore_model::time::SECOND_NANOS;
 use flamestore_model::{Fault, Kind, Unit, time_text};
 
@@ -41,8 +41,6 @@ const MAX_CORES: i64 = 2_000;
 const MAX_WAITING_THREADS: i64 = 20_000;
 /// The counts of an upload without a duration must fit into this time.
 const UNSTATED_DURATION_NANOS: i64 = 60 * SECOND_NANOS;
-/// The label that distinguishes the event types of one recording.
-pub(crate) const PERF_EVENT: &str = "perf_event";
 
 /// A request to `/ingest` with its complete body.
 #[derive(Debug, Clone)]

@@ -13,10 +13,11 @@ use std::borrow::Cow;
 
 use flamestore_model::Fault;
 use flamestore_model::frame::synthetic;
+use flamestore_model::senders::PERF_EVENT;
 
 use crate::assumed::Assumed;
 use crate::caps::DecodeLimits;
-use crate::ingest::{Lasted, PERF_EVENT, Upload};
+use crate::ingest::{Lasted, Upload};
 use crate::ingested::{Ingested, Notes};
 use crate::perf_script::demangled::Demangled;
 use crate::perf_script::sampling::{Quantity, Sampling};

@@ -1,7 +1,8 @@
 //! Counts the allocations and waits in successive files of a Go process once.
 //!
 //! Each such file counts from the start of its process, and has the label `__delta__=true`. The ingester remembers the counters
-//! of the last one, and subtracts them from the next. The first file of a process is stored whole.
+//! of the last one, and subtracts them from the next. A file without a known predecessor is stored whole, with
+//! [`Mark::SINCE_START`]: it may be the only one of its process, or the ingester may have restarted.
 
 use std::cmp::min_by_key;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -10,6 +11,8 @@ use std::sync::Arc;
 use flamestore_formats::{Arrival, RawProfile};
 use flamestore_model::TenantId;
 use flamestore_model::labels::names;
+use flamestore_model::marks::Mark;
+use flamestore_model::senders::ASSUMED_LABEL;
 use flamestore_pprof::Profile;
 use flamestore_pprof::counters::{Counters, vdso_address};
 use parking_lot::Mutex;
@@ -38,6 +41,8 @@ struct ProcessKey {
 struct Counted {
     /// The number of earlier files of the process.
     number: u64,
+    /// The highest such number of a file that is stored.
+    stored_number: u64,
     time_nanos: i64,
     counters: Counters,
 }
@@ -46,6 +51,7 @@ struct Counted {
 pub(crate) struct Newest {
     snapshots: Snapshots,
     key: ProcessKey,
+    counted: Counted,
     previous: Option<Counted>,
     is_stored: bool,
 }
@@ -72,21 +78,21 @@ pub(crate) fn is_cumulative(upload: &RawProfile) -> bool {
 
 impl Snapshots {
     /// Removes from a file what earlier files of its process have, also those that are not stored yet. Returns `None` if one of
-    /// them is newer.
+    /// them is newer. If there is none, the labels get the mark.
     pub(crate) fn subtract(
         &self,
         tenant: TenantId,
-        labels: &[(String, String)],
+        labels: &mut Vec<(String, String)>,
         profile: &mut Profile,
     ) -> Option<Newest> {
-        let mut labels = Vec::from_iter(labels);
         labels.sort_unstable();
-        let key = ProcessKey { tenant, series: hash(labels), vdso_address: vdso_address(profile) };
+        let key = ProcessKey { tenant, series: hash(&*labels), vdso_address: vdso_address(profile) };
         let counters = Counters::of(profile);
         let mut known = self.0.lock();
         let previous = known.get(&key).cloned();
         let number = previous.as_ref().map_or(0, |last| last.number + 1);
-        let counted = Counted { number, time_nanos: profile.time_nanos, counters };
+        let stored_number = previous.as_ref().map_or(0, |last| last.stored_number);
+        let counted = Counted { number, stored_number, time_nanos: profile.time_nanos, counters };
         let is_late = previous
             .as_ref()
             .is_some_and(|last| counted.time_nanos < last.time_nanos && last.counters.continue_from(&counted.counters));
@@ -98,14 +104,23 @@ impl Snapshots {
             && (is_late || counted.counters.continue_from(&last.counters))
         {
             last.counters.subtract_from(profile);
+        } else {
+            mark_as_whole(labels);
         }
-        (!is_late).then(|| Newest { snapshots: self.clone(), key, previous, is_stored: false })
+        (!is_late).then(|| Newest { snapshots: self.clone(), key, counted, previous, is_stored: false })
     }
 }
 
 impl Newest {
     pub(crate) fn keep(mut self) {
         self.is_stored = true;
+        let number = self.counted.number;
+        let mut known = self.snapshots.0.lock();
+        // The refusal of an earlier file may have taken this one back.
+        let later = known.get(&self.key).filter(|last| last.number > number);
+        let mut newest = later.unwrap_or(&self.counted).clone();
+        newest.stored_number = newest.stored_number.max(number);
+        known.insert(self.key.clone(), newest);
     }
 }
 
@@ -115,12 +130,23 @@ impl Drop for Newest {
             return;
         }
         let mut known = self.snapshots.0.lock();
+        // The next file must not repeat the gain of a later one that is stored.
+        if known.get(&self.key).is_some_and(|last| last.stored_number > self.counted.number) {
+            return;
+        }
         let last_file = known.remove(&self.key).map(|(_, last)| last);
         // Of several files that are refused together, the first has the counters that are stored.
         let oldest = self.previous.take().zip(last_file).map(|(a, b)| min_by_key(a, b, |it| it.number));
         if let Some(oldest) = oldest {
             known.insert(self.key.clone(), oldest);
         }
+    }
+}
+
+fn mark_as_whole(labels: &mut Vec<(String, String)>) {
+    match labels.iter_mut().find(|(name, _)| name == ASSUMED_LABEL) {
+        Some((_, words)) => *words = format!("{words},{}", Mark::SINCE_START.id),
+        None => labels.push((ASSUMED_LABEL.to_owned(), Mark::SINCE_START.id.to_owned())),
     }
 }
 
@@ -145,7 +171,7 @@ mod tests {
         let frame = writer.frame("main");
         writer.sample(&[frame], &[count], &[]);
         let mut profile = decode(&writer.finish(), 0).unwrap();
-        let newest = snapshots.subtract(TenantId::parse("a").unwrap(), &[], &mut profile);
+        let newest = snapshots.subtract(TenantId::parse("a").unwrap(), &mut Vec::new(), &mut profile);
         (profile.values[0], newest)
     }
 
@@ -158,5 +184,18 @@ mod tests {
 
         drop([1400, 1500].map(|count| subtract(&snapshots, count)));
         assert_eq!(subtract(&snapshots, 1600).0, 300);
+    }
+
+    #[test]
+    fn a_refused_file_does_not_take_back_a_later_one_that_is_stored() {
+        for is_refused_first in [true, false] {
+            let snapshots = Snapshots::default();
+            let [first, mut refused, later] = [1000, 1100, 1300].map(|count| subtract(&snapshots, count).1);
+            first.unwrap().keep();
+            drop(refused.take_if(|_| is_refused_first));
+            later.unwrap().keep();
+            drop(refused);
+            assert_eq!(subtract(&snapshots, 1700).0, 400);
+        }
     }
 }

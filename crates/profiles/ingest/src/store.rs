@@ -103,12 +103,13 @@ impl UploadStore {
         let bytes = profile.held_bytes();
         let snapshots = self.snapshots.clone();
         let tenant = tenant.clone();
-        let labels = upload.labels.clone();
+        let mut labels = upload.labels.to_vec();
         let subtract = move || {
-            let newest = snapshots.subtract(tenant, &labels, &mut profile);
-            ((newest, encode_profile(&profile)), 0)
+            let newest = snapshots.subtract(tenant, &mut labels, &mut profile);
+            ((newest, labels, encode_profile(&profile)), 0)
         };
-        let ((newest, pprof), _) = preparer.request_budget.work(2 * bytes, subtract).await?;
+        let ((newest, labels, pprof), _) = preparer.request_budget.work(2 * bytes, subtract).await?;
+        upload.labels = labels.into();
         upload.pprof = pprof.into();
         Ok(newest)
     }

@@ -26,7 +26,8 @@ const DIVIDED: [&str; 10] = [
 ];
 
 /// These depend on the query. Those of a sender would stand in each of its graphs.
-const CAVEATS_OF_RATES: [Mark; 3] = [Mark::ROUGH_DIVISION, Mark::TWO_PROFILERS, Mark::REFUSED_PROFILES];
+const CAVEATS_OF_RATES: [Mark; 5] =
+    [Mark::ROUGH_DIVISION, Mark::TWO_PROFILERS, Mark::REFUSED_PROFILES, Mark::SINCE_START, Mark::MIXED_EVENTS];
 
 fn capabilities(client: &http::Extensions) -> Capabilities {
     client.get().copied().unwrap_or_default()

@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 
 use flamestore_model::frame::synthetic;
-use flamestore_model::senders::DATADOG_SPY;
+use flamestore_model::senders::{DATADOG_SPY, PERF_EVENT};
 use flamestore_model::{Fault, FaultId};
 use flamestore_pprof::CUT_FRAME;
 
 use crate::caps::{DecodeLimits, TruncatedStack};
 use crate::datadog;
-use crate::ingest::{DEFAULT_PERIOD_NANOS, Lasted, PERF_EVENT, Upload};
+use crate::ingest::{DEFAULT_PERIOD_NANOS, Lasted, Upload};
 use crate::ingested::{Ingested, Notes};
 use crate::jfr::allocations::largest_later_weight;
 use crate::jfr::chunk::{Broken, Chunk};

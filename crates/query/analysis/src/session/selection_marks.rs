@@ -1,12 +1,12 @@
 //! Finds the marks of quantities that follow from a selection as a whole, and that no stored profile has.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::slice;
 
 use flamestore_contract::{QuantityQuery, Query, QueryResult, whole};
 use flamestore_model::labels::names::{SERVICE_NAME, is_within_service};
 use flamestore_model::marks::Mark;
-use flamestore_model::senders::USUAL_DURATION_MS;
+use flamestore_model::senders::{PERF_EVENT, USUAL_DURATION_MS};
 use flamestore_model::{Fault, LabelQuery, LabelSet, LabelsWanted, Select, value_of};
 
 use super::{Session, has_range};
@@ -15,12 +15,15 @@ use super::{Session, has_range};
 #[derive(Default)]
 pub(super) struct SelectionMarks {
     refused: Vec<String>,
+    mixed: Vec<String>,
 }
 
 impl SelectionMarks {
     pub(super) fn add_to(&self, result: &mut QueryResult) {
         let QueryResult::Quantities(sum) = result else { return };
-        sum.mark_services(Mark::REFUSED_PROFILES, &Vec::from_iter(self.refused.iter().map(String::as_str)));
+        for (mark, services) in [(Mark::REFUSED_PROFILES, &self.refused), (Mark::MIXED_EVENTS, &self.mixed)] {
+            sum.mark_services(mark, &Vec::from_iter(services.iter().map(String::as_str)));
+        }
     }
 }
 
@@ -30,9 +33,10 @@ impl Session {
         let mut all = Vec::new();
         for query in queries {
             all.push(match query {
-                Query::Quantities(quantities) if has_range(query) => {
-                    SelectionMarks { refused: self.services_with_refusals(quantities).await? }
-                }
+                Query::Quantities(quantities) if has_range(query) => SelectionMarks {
+                    refused: self.services_with_refusals(quantities).await?,
+                    mixed: self.services_with_mixed_events(quantities).await?,
+                },
                 _ => SelectionMarks::default(),
             });
         }
@@ -53,6 +57,24 @@ impl Session {
             services.retain(|service| selected.contains(service));
         }
         Ok(services.into_iter().map(str::to_owned).collect())
+    }
+
+    /// All events of perf have one profile type. If the selection has several, the result has the empty name too, so that the
+    /// total gets the mark also where each service has one event.
+    async fn services_with_mixed_events(&self, query: &QuantityQuery) -> Result<Vec<String>, Fault> {
+        let profile_type = query.points.select.profile_type.as_ref();
+        let is_of_events = profile_type.is_some_and(|it| it.name == "perf" && it.sample_type == "events");
+        if !is_of_events || query.steps.options.group_by.iter().any(|name| name == PERF_EVENT) {
+            return Ok(Vec::new());
+        }
+        let sets = self.selected_labels(query, &[PERF_EVENT, SERVICE_NAME]).await?;
+        let mut events = BTreeMap::<&str, BTreeSet<Option<&str>>>::new();
+        for set in &sets {
+            for service in ["", value_of(set, SERVICE_NAME).unwrap_or_default()] {
+                events.entry(service).or_default().insert(value_of(set, PERF_EVENT));
+            }
+        }
+        Ok(events.into_iter().filter(|(_, events)| events.len() > 1).map(|(service, _)| service.to_owned()).collect())
     }
 
     /// Returns some labels of the selected series. A profile that reaches into the range can have its time outside of it.
