@@ -46,6 +46,17 @@ fn a_saved_heap_is_its_mean_and_sums_need_their_option() {
 }
 
 #[test]
+fn a_heap_that_is_always_zero_has_a_table_but_no_stacks() {
+    let fleet = Fleet::start();
+    fleet.push("app.inuse_space", 0..10, "main;cache 0\n");
+    let query = |more: &[&str]| fleet.run(0..10, &[&["query", "app", "--type", "inuse_space"], more].concat());
+    let table = words(&query(&[]));
+    assert!(table.contains("mean 0 B"), "{table}");
+    assert_eq!(query(&["-o", "json"]).json()["quantity"]["mean"].as_f64(), Some(0.0));
+    query(&["-o", "tree"]).failed(7, "so it has no stacks");
+}
+
+#[test]
 fn a_comparison_of_heaps_over_unequal_times_has_their_means() {
     let fleet = Fleet::start();
     fleet.push("app.inuse_space", 0..20, &format!("main;cache {}\n", 100 * MIB));

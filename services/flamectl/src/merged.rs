@@ -174,6 +174,12 @@ impl Selection {
             };
             (quantity, marks) = self.quantity_in(client, &answer);
             let Some(table) = answer.functions.map(table_of) else { break };
+            if table.functions == 0
+                && wanted == Weights::Time
+                && let Some(at_zero) = self.gauge_at_zero(client)
+            {
+                return Ok(at_zero);
+            }
             if table.rows.len() >= table.functions {
                 return Ok(Functions { selection: self.clone(), table, quantity, marks });
             }
@@ -181,6 +187,20 @@ impl Selection {
         }
         let tree = self.whole(client, with_files.then(TreeLabels::default).as_ref(), wanted.unweighted())?;
         Ok(Functions { selection: self.clone(), table: FunctionTable::of(&tree.into_shown()), quantity, marks })
+    }
+
+    /// Returns the empty table of a gauge whose snapshots are all 0, and `None` for any other selection.
+    pub(crate) fn gauge_at_zero(&self, client: &Client) -> Option<Functions> {
+        let has_all_samples = self.samples == SampleFilter::default() && self.weights(false) == Weights::Time;
+        if !self.profile_type.is_gauge() || !has_all_samples {
+            return None;
+        }
+        let request = SelectMergeStacktracesRequest { weighted: true, ..self.request(ProfileFormat::Functions) };
+        let answer: SelectMergeStacktracesResponse = client.call(STACKTRACES, &request).ok()?;
+        let (quantity, marks) = self.quantity_in(client, &answer);
+        let table = table_of(answer.functions?);
+        let is_zero = quantity.is_some_and(|quantity| quantity.instances > 0.0 && quantity.mean == 0.0);
+        is_zero.then(|| Functions { selection: self.clone(), table, quantity, marks })
     }
 
     /// Returns all stacks. The server truncates them only if it is configured to truncate merged profiles. Without `labels`,
@@ -332,9 +352,12 @@ impl Selection {
         })
     }
 
-    /// Returns the failure for a selection without profiles.
+    /// Returns the failure for a selection without stacks.
     pub(crate) fn nothing(&self, client: &Client) -> Failure {
         let what = format!("{}{}{}", self.profile_type, self.labels, self.samples);
+        if self.gauge_at_zero(client).is_some() {
+            return Failure::nothing(format!("{what} is 0 from {}, so it has no stacks", self.range));
+        }
         shown::nothing(client, &what, self.range)
     }
 

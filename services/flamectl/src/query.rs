@@ -191,7 +191,7 @@ pub(crate) fn run(client: &Client, args: &Query, color: ColorChoice) -> Result<E
             copy(client, selection.samples(client)?, &mut out)?;
         }
         Form::Table => {
-            let functions = functions(client, &selection, weights, Naming::Labels)?.with_summary(client)?;
+            let functions = functions_or_zero(client, &selection, weights, Naming::Labels)?.with_summary(client)?;
             note_sums(weights, functions.quantity.is_some());
             note_marks(&selection, functions.marks);
             let min_percent = if args.limit.is_none() { MIN_PERCENT } else { 0.0 };
@@ -200,8 +200,8 @@ pub(crate) fn run(client: &Client, args: &Query, color: ColorChoice) -> Result<E
         }
         Form::Json => {
             let tables = |naming: Naming| {
-                let sums =
-                    functions(client, &selection, if args.sums { Weights::Sums } else { Weights::Equal }, naming)?;
+                let unweighted = if args.sums { Weights::Sums } else { Weights::Equal };
+                let sums = functions_or_zero(client, &selection, unweighted, naming)?;
                 let means = (weights == Weights::Time).then(|| selection.functions(client, weights, naming));
                 Ok::<_, Failure>(json::Tables { sums, means: means.transpose()? })
             };
@@ -237,6 +237,18 @@ pub(crate) fn functions(
 ) -> Result<Functions, Failure> {
     let functions = selection.functions(client, weights, naming)?;
     if functions.table.rows.is_empty() { Err(selection.nothing(client)) } else { Ok(functions) }
+}
+
+/// Like [`functions`], but a gauge at 0 has an empty table.
+fn functions_or_zero(
+    client: &Client,
+    selection: &Selection,
+    weights: Weights,
+    naming: Naming,
+) -> Result<Functions, Failure> {
+    let functions = selection.functions(client, weights, naming)?;
+    let has_profiles = !functions.table.rows.is_empty() || selection.gauge_at_zero(client).is_some();
+    if has_profiles { Ok(functions) } else { Err(selection.nothing(client)) }
 }
 
 fn stacks(client: &Client, found: Stacks) -> Result<Stacks, Failure> {
