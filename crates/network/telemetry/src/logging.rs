@@ -349,6 +349,16 @@ mod tests {
     }
 
     #[test]
+    fn warnings_about_names_that_differ_only_in_a_number_are_all_logged() {
+        let out = lines("info", LogFormat::Logfmt, || {
+            for number in 0..6 {
+                tracing::warn!("overrides: team-{number}: the retention is short");
+            }
+        });
+        assert_eq!(out.lines().count(), 6, "{out}");
+    }
+
+    #[test]
     fn events_that_all_differ_are_limited_too() {
         let out = lines("info", LogFormat::Logfmt, || (0..2000).for_each(|n| refuse(&n.to_string(), "")));
         assert_eq!(out.lines().count(), 1024 + 3);

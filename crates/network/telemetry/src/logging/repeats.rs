@@ -1,7 +1,7 @@
 //! Limits warnings and errors that repeat, so that no code needs a limit of its own for a line that each request can cause.
 //!
-//! An event repeats another one if it comes from the same place in the code, and has the same texts. Numbers and ids in its
-//! message and its error do not count. An event can instead name all that counts in the field `repeat_key`.
+//! An event repeats another one if it comes from the same place in the code, and has the same texts. Numbers and ids do not
+//! count in its error, or in the message of a library. An event can instead name all that counts in the field `repeat_key`.
 
 use std::collections::HashMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -41,7 +41,7 @@ impl Repeats {
         let mut hasher = DefaultHasher::new();
         event.callsite().hash(&mut hasher);
         let key_of_place = hasher.finish();
-        hash_texts(fields, &mut hasher);
+        hash_texts(event, fields, &mut hasher);
         let mut key = hasher.finish();
 
         let mut periods = self.0.lock();
@@ -67,11 +67,15 @@ impl Repeats {
     }
 }
 
-fn hash_texts(fields: &Fields, hasher: &mut DefaultHasher) {
+fn hash_texts(event: &Metadata<'_>, fields: &Fields, hasher: &mut DefaultHasher) {
     if let Some(key) = &fields.repeat_key {
         return key.hash(hasher);
     }
-    hash_words(&fields.message, hasher);
+    if event.module_path().is_some_and(|module| module.starts_with("flamestore")) {
+        fields.message.hash(hasher);
+    } else {
+        hash_words(&fields.message, hasher);
+    }
     for (name, value) in &fields.others {
         match value {
             Scalar::Text(text) if VARYING_FIELDS.contains(name) => hash_words(text, hasher),
