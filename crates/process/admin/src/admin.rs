@@ -92,7 +92,10 @@ impl Admin {
         let view = Box::pin(index.view_knowing(known, self.config.max_parallel_metas)).await?;
         let unreadable = view.unreadable.iter().map(|(_, fault)| fault);
         for fault in view.damaged.iter().chain(unreadable) {
-            tracing::error!(target: "compactor", tenant = %index.tenant(), %fault, "compactor: an object is damaged");
+            tracing::error!(
+                target: "compactor", tenant = %index.tenant(), %fault, repeat_key = %format!("{} {fault}", index.tenant()),
+                "compactor: an object is damaged"
+            );
             self.parts.observer.corrupt(index.tenant(), fault);
         }
         Ok(view)
