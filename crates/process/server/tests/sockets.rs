@@ -352,6 +352,24 @@ async fn silent_connections_make_room() {
 }
 
 #[tokio::test]
+async fn stalled_http_2_connections_make_room() {
+    let server = start(|config| {
+        config.max_connections = 20;
+        config.keep_alive = Duration::from_secs(3600);
+    })
+    .await;
+    let mut stalled = Vec::new();
+    for _ in 0..30 {
+        let mut stream = TcpStream::connect(server.http).await.unwrap();
+        stream.write_all(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0").await.unwrap();
+        stalled.push(stream);
+    }
+    let ready = exchange(server.http, b"GET /ready HTTP/1.1\r\nHost: x\r\n\r\n");
+    let (ready, _) = tokio::time::timeout(Duration::from_secs(60), ready).await.expect("a free slot");
+    assert!(ready.starts_with("HTTP/1.1 200"), "{ready}");
+}
+
+#[tokio::test]
 async fn busy_connections_leave_room_for_probes_and_for_a_refusal() {
     // Half of the files are reserved, and a fifth of the rest is for the gRPC port.
     let mut server = start(|config| config.max_open_files = Some(60)).await;

@@ -36,6 +36,8 @@ const MAX_STREAMS: u32 = 250;
 const WIDE_STREAM_WINDOW_BYTES: u32 = 1 << 20;
 /// The window of the other HTTP/2 connections, and of their streams. It is the protocol's default.
 const NARROW_WINDOW_BYTES: u32 = 65_535;
+/// On a crowded port, an idle HTTP/2 client has this long to confirm the end of its connection. A stalled one never does.
+const CROWDED_CLOSE_WAIT: Duration = Duration::from_millis(250);
 /// Size limit for the headers of one request.
 const MAX_HEADER_BYTES: u32 = 64 << 10;
 
@@ -169,7 +171,20 @@ where
                     None => pending().await,
                 }
             };
-            until_stopped!(builder.serve_connection(TokioIo::new(io), answer), idle, old)
+            let unconfirmed_end = async {
+                stop.cancelled().await;
+                loop {
+                    requests.idle_for(CROWDED_CLOSE_WAIT).await;
+                    if requests.slots.is_crowded() {
+                        break;
+                    }
+                }
+            };
+            let serving = async { until_stopped!(builder.serve_connection(TokioIo::new(io), answer), idle, old) };
+            tokio::select! {
+                result = serving => result,
+                () = unconfirmed_end => Ok(()),
+            }
         }
     }
 }
