@@ -229,3 +229,19 @@ async fn finish(State(watch): State<Arc<Watch>>, tenants: Tenants) -> Response {
 async fn forget(State(watch): State<Arc<Watch>>, tenants: Tenants) -> Response {
     answer(async { watch.demo_document(tenants.single()?).delete().await }.await.map(|()| None))
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::Value;
+
+    use super::*;
+
+    #[test]
+    fn a_stored_demo_of_version_1_can_be_read() {
+        let sample = include_str!("../../../../../tests/golden/findings/demo-1.json");
+        let stored: StoredDemo =
+            serde_json::from_value(serde_json::from_str::<Value>(sample).unwrap()["value"].take()).unwrap();
+        let findings = stored.demo.unwrap().findings.unwrap();
+        assert_eq!(Vec::from_iter(findings.tracked.iter().map(|it| &*it.regression.service)), ["demo-catalog"]);
+    }
+}
