@@ -1,6 +1,7 @@
 //! Tests `flamectl bench`. The commands print their results as Go does, so no test depends on the speed of the machine.
 
 use std::fs;
+use std::os::unix::fs::symlink;
 use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -191,6 +192,20 @@ fn the_working_tree_is_compared_with_a_revision_and_stays_as_it_is() {
     project.bench(&["--against", "nowhere", "true"]).failed(2, "git has no revision \"nowhere\"");
     assert_eq!(fs::read(project.path("shop/.git/index")).unwrap(), index);
     assert_eq!(project.git("status --porcelain --ignored"), status);
+    project.check_nothing_is_left();
+}
+
+#[test]
+#[ignore = "needs git"]
+fn a_submodule_behind_a_link_stays() {
+    let project = Project::in_git();
+    project.git("clone --quiet . vendor/lib");
+    project.git("add vendor/lib");
+    fs::rename(project.path("shop/vendor"), project.path("shared")).unwrap();
+    symlink(project.path("shared"), project.path("shop/vendor")).unwrap();
+    let ran = project.bench(&["--against", "HEAD", "true", "--max-time", "0"]);
+    assert_eq!(ran.code, Some(0), "{ran:?}");
+    assert!(project.path("shared/lib/nanos").exists());
     project.check_nothing_is_left();
 }
 

@@ -100,6 +100,10 @@ impl<'a> Worktrees<'a> {
             if from.starts_with(self.runner.folder()) {
                 continue;
             }
+            // The index can still list the contents of a folder that is now a link, which leads to the user's files.
+            if to.ancestors().any(Path::is_symlink) {
+                continue;
+            }
             if !from.is_symlink() && is_repository(&from) {
                 self.copy(&from, &to)?;
             } else {
@@ -165,9 +169,5 @@ fn copy_file(from: &Path, to: &Path) -> io::Result<()> {
         return Ok(());
     }
     fs::create_dir_all(to.parent().unwrap_or(to))?;
-    // The index can still list the files of a folder that is now a link. A copy would go through that link.
-    if to.symlink_metadata().is_ok() {
-        return Ok(());
-    }
     if from.is_symlink() { symlink(fs::read_link(from)?, to) } else { fs::copy(from, to).map(drop) }
 }
