@@ -133,8 +133,9 @@ fn too_few_runs_are_undecided() {
 
 #[test]
 fn a_harness_without_results_is_not_judged_by_its_wall_time() {
-    let command = "echo '# JMH version: 1.37'";
-    Project::new().bench(&[command, command]).failed(7, "has printed no time of a benchmark");
+    for command in ["echo '# JMH version: 1.37'", "echo PASS # ./bench -test.bench=Typo"] {
+        Project::new().bench(&[command, command]).failed(7, "has printed no time of a benchmark");
+    }
 }
 
 #[test]

@@ -39,7 +39,7 @@ impl Side {
     pub(super) fn time(&self, runner: &Runner<'_>) -> Result<Run, Failure> {
         let Finished { wall, cpu, output, .. } = self.run(runner, self.program(SHELL).args(["-c", &self.command]))?;
         let benchmarks = harness::read(&output);
-        if benchmarks.is_empty() && harness::has_run(&output) {
+        if benchmarks.is_empty() && (harness::has_run(&output) || self.asks_for_go_benchmarks()) {
             let message = format!("{} has printed no time of a benchmark{}", self.what(), last_lines(&output));
             return Err(Failure::nothing(message));
         }
@@ -64,6 +64,12 @@ impl Side {
             }
         }
         command
+    }
+
+    /// Go prints only `PASS` if its pattern matches no benchmark.
+    fn asks_for_go_benchmarks(&self) -> bool {
+        let has = |text: &str| self.command.contains(text);
+        has("-test.bench") || (has("go test ") && has(" -bench"))
     }
 
     fn what(&self) -> String {
