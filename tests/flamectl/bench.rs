@@ -219,16 +219,16 @@ fn the_profiles_name_the_function_and_the_line_in_the_working_tree() {
     binary();
     let script = |extra: &str, nanos: u32| {
         let price = format!("def price():\n    sum_of = 0\n    {extra}\n");
-        let tax = "def tax():\n    for n in range(3_000_000): n * n\n";
+        let tax = "def tax():\n    for n in range(10_000_000): n * n\n";
         format!("{price}{tax}tax()\nprice()\nprint('BenchmarkShop\\t1\\t{nanos} ns/op')\n")
     };
     let project = Project::in_git();
     project.write("shop.py", &script("pass", 100));
     project.git("add .");
     project.git("-c user.name=a -c user.email=a@example.org commit --quiet --message second");
-    project.write("shop.py", &script("for n in range(9_000_000): n * n", 400));
+    project.write("shop.py", &script("for n in range(30_000_000): n * n", 400));
     // Only the profiled runs need to do the work.
-    let choose = "if grep -qa record /proc/$PPID/cmdline; then cat shop.py; else tail -1 shop.py; fi > run.py";
+    let choose = "if grep -qzx record /proc/$PPID/cmdline; then cat shop.py; else tail -1 shop.py; fi > run.py";
     let run = format!("{choose}; {} run.py", tools::python());
 
     let mut command = project.program(&built("flamectl"));
