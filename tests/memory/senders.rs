@@ -25,7 +25,7 @@ const QUIET: Shape = Shape { stacks: 1000, depth: 40, functions: 500, shared: 30
 const NOISY: &str = "noisy";
 
 #[test]
-#[ignore = "long: takes a minute"]
+#[ignore = "long: takes several minutes"]
 fn a_distributor_of_128_mib_survives_its_senders_and_serves_a_quiet_tenant() {
     survive(128, 3 * MIB);
 }
@@ -67,7 +67,7 @@ fn survive(mib: usize, largest_bytes: usize) {
             }));
         }
         while senders.iter().any(|sender| !sender.is_finished()) {
-            let (body, value) = profile(QUIET, "quiet", pushes, started * 1_000_000_000 + pushes as i64);
+            let (body, value) = profile(QUIET, "quiet", 0, started * 1_000_000_000 + pushes);
             let reply = quiet.post("/ingest?name=quiet&format=pprof", "application/octet-stream", &[], &body);
             assert!(matches!(reply, Ok((200, _))), "push {pushes}: {reply:?}; {} MiB", watch.peak_bytes() >> 20);
             client.get("/ready").expect("the distributor is ready");
