@@ -20,10 +20,13 @@ use parking_lot::Mutex;
 use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::{Instant, timeout};
 
+use crate::routes::Access;
 use crate::tenant_shares::{Share, TenantShares};
 
 /// The start of a call between members is not counted, so probes and small calls always have room.
 const MEMBER_FREE_BYTES: usize = 64 << 10;
+/// The same for the requests of clients that upload nothing, so that queries do not wait for pushes.
+const QUERY_FREE_BYTES: usize = 8 << 10;
 /// Up to this much of a declared size is reserved before the body is read. Otherwise all ordinary pushes could hold a part
 /// of their memory, and wait for the rest.
 const MAX_ADVANCE_BYTES: usize = 256 << 10;
@@ -76,7 +79,12 @@ impl BodyBudget {
     }
 
     /// Counts the body of a client while it is received. Drop the reservation after the response.
-    pub(crate) fn limit(self: &Arc<Self>, tenants: &[TenantId], body: Body) -> Result<(Body, BodyReservation), Fault> {
+    pub(crate) fn limit(
+        self: &Arc<Self>,
+        tenants: &[TenantId],
+        access: Access,
+        body: Body,
+    ) -> Result<(Body, BodyReservation), Fault> {
         if !self.requests.has_room(tenants) {
             let requests = self.requests.budget();
             let message = format!(
@@ -86,15 +94,22 @@ impl BodyBudget {
             );
             return Err(Fault::of(FaultId::Overloaded, message));
         }
-        Ok(self.receive(tenants, Some(self.requests.count(tenants, 1)), body))
+        let free_bytes = if matches!(access, Access::Write | Access::Upload) { 0 } else { QUERY_FREE_BYTES };
+        Ok(self.receive(tenants, Some(self.requests.count(tenants, 1)), free_bytes, body))
     }
 
     /// Like [`BodyBudget::limit`], for a call of a member. It is never refused for its size or its speed.
     pub(crate) fn limit_call(self: &Arc<Self>, body: Body) -> (Body, BodyReservation) {
-        self.receive(&[], None, body)
+        self.receive(&[], None, MEMBER_FREE_BYTES, body)
     }
 
-    fn receive(self: &Arc<Self>, tenants: &[TenantId], request: Option<Share>, body: Body) -> (Body, BodyReservation) {
+    fn receive(
+        self: &Arc<Self>,
+        tenants: &[TenantId],
+        request: Option<Share>,
+        free_bytes: usize,
+        body: Body,
+    ) -> (Body, BodyReservation) {
         let is_of_member = request.is_none();
         let held = Held { share: self.memory.count(tenants, 0), overdraft: None, _request: request };
         let reservation = BodyReservation(Arc::new(Mutex::new(held)));
@@ -103,6 +118,7 @@ impl BodyBudget {
             budget: self.clone(),
             tenants: tenants.to_vec(),
             is_of_member,
+            free_bytes,
             reservation: reservation.clone(),
             reserved_bytes: 0,
             received_bytes: 0,
@@ -168,6 +184,8 @@ struct Receiver {
     budget: Arc<BodyBudget>,
     tenants: Vec<TenantId>,
     is_of_member: bool,
+    /// The start of the body that is not counted.
+    free_bytes: usize,
     reservation: BodyReservation,
     reserved_bytes: usize,
     received_bytes: usize,
@@ -199,7 +217,7 @@ impl Receiver {
 
     /// Waits until the body has memory for its first `bytes`.
     async fn reserve(&mut self, bytes: usize) -> Result<(), axum::Error> {
-        let bytes = if self.is_of_member { bytes.saturating_sub(MEMBER_FREE_BYTES) } else { bytes };
+        let bytes = bytes.saturating_sub(self.free_bytes);
         if bytes <= self.reserved_bytes {
             return Ok(());
         }
@@ -288,7 +306,7 @@ mod tests {
 
     /// Returns the reservation of a request that has not got its response yet.
     async fn upload(budget: &Arc<BodyBudget>, name: &str, body: Body) -> Result<BodyReservation, FaultId> {
-        let (body, reservation) = budget.limit(&tenant(name), body).map_err(|fault| fault.id)?;
+        let (body, reservation) = budget.limit(&tenant(name), Access::Write, body).map_err(|fault| fault.id)?;
         read(body).await.map(|_| reservation)
     }
 
@@ -345,7 +363,8 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_tenant_has_at_most_half_of_the_requests() {
         let budget = budget();
-        let mut of_a = Vec::from_iter((0..8).map_while(|_| budget.limit(&tenant("a"), stalled(&[])).ok()));
+        let mut of_a =
+            Vec::from_iter((0..8).map_while(|_| budget.limit(&tenant("a"), Access::Write, stalled(&[])).ok()));
         assert_eq!(of_a.len(), 4);
         assert!(upload(&budget, "b", body(&[1])).await.is_ok());
         let (silent, _reservation) = of_a.remove(0);
@@ -353,10 +372,12 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn small_calls_of_members_always_have_room() {
+    async fn small_queries_and_calls_of_members_always_have_room() {
         let budget = budget();
         let _all = upload(&budget, "a", body(&[100])).await.unwrap();
         let (call, _reservation) = budget.limit_call(body(&[MEMBER_FREE_BYTES]));
         assert_eq!(read(call).await, Ok(MEMBER_FREE_BYTES));
+        let (query, _reservation) = budget.limit(&tenant("a"), Access::Read, body(&[500])).unwrap();
+        assert_eq!(read(query).await, Ok(500));
     }
 }

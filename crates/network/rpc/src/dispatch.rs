@@ -247,7 +247,7 @@ impl ProcessService {
         let is_counted = !body.is_end_stream() && !target.is_streamed && !parts.uri.path().starts_with(HEALTH_SERVICE);
         // The reservation exists until the response is complete, which is longer than the body itself.
         let (body, _reservation) = match &inner.body_budget {
-            Some(body_budget) if is_counted => match body_budget.limit(&tenants, body) {
+            Some(body_budget) if is_counted => match body_budget.limit(&tenants, target.access, body) {
                 Ok((body, reservation)) => (body, Some(reservation)),
                 Err(fault) => return target.error(&parts.headers, fault),
             },
