@@ -40,6 +40,8 @@ const MIN_REQUEST_BYTES: usize = 16 << 20;
 pub struct DecodeBudget {
     small: Pool,
     large: Pool,
+    /// Small work waits in the semaphore alone. New work would otherwise take the permits before a queue has moved up.
+    large_queues: TenantQueues,
     large_permits: Arc<Semaphore>,
     overdraft: Overdraft,
     /// The true size of all large work, including that beyond the pool. Its limit is also that of one request.
@@ -56,13 +58,12 @@ pub struct DecodeBudget {
 struct Pool {
     budget: Arc<Semaphore>,
     permits: u32,
-    queues: TenantQueues,
 }
 
 impl Pool {
     fn new(bytes: usize) -> Self {
         let permits = u32::try_from(bytes / PERMIT_BYTES).unwrap_or(u32::MAX).max(1);
-        Pool { budget: Arc::new(Semaphore::new(permits as usize)), permits, queues: TenantQueues::default() }
+        Pool { budget: Arc::new(Semaphore::new(permits as usize)), permits }
     }
 
     /// Returns the number of permits for an amount of memory. Work larger than the pool needs all permits, so it runs
@@ -90,6 +91,7 @@ impl DecodeBudget {
         Arc::new(DecodeBudget {
             small: Pool::new(small),
             large: Pool::new(max_bytes - small),
+            large_queues: TenantQueues::default(),
             large_permits: Arc::new(Semaphore::new(max_large.clamp(1, Semaphore::MAX_PERMITS))),
             overdraft: Overdraft::default(),
             overdraft_ceiling: ceiling.part("overdraft", usize::MAX),
@@ -110,7 +112,7 @@ impl DecodeBudget {
         self.request_budget_of(None)
     }
 
-    /// Creates the budget of a request. It waits behind at most one request of each other tenant.
+    /// Creates the budget of a request. Its large work waits behind at most one request of each other tenant.
     pub fn request_budget_of(self: &Arc<Self>, tenant: Option<TenantId>) -> RequestBudget {
         RequestBudget(Some(Arc::new(RequestState {
             budget: self.clone(),
@@ -327,7 +329,7 @@ impl RequestState {
             return Ok((self.reservation(Some(permit), bytes), None));
         }
         let waiting = async {
-            let mut reservation = self.reserve(pool, bytes).await?;
+            let mut reservation = self.reserve(pool, bytes, inline).await?;
             if inline {
                 return Some((reservation, None));
             }
@@ -341,12 +343,19 @@ impl RequestState {
     }
 
     /// Waits for memory. A request that may exceed the budget needs no permit.
-    async fn reserve(&self, pool: &Pool, bytes: usize) -> Option<DecodeReservation> {
+    async fn reserve(&self, pool: &Pool, bytes: usize, inline: bool) -> Option<DecodeReservation> {
         let mut permit = None;
         if self.overdraft.lock().is_none() {
             let growing = self.held_bytes.load(Ordering::Relaxed) > 0;
             let memory = pool.budget.clone().acquire_many_owned(pool.permits(bytes));
-            match self.budget.overdraft.acquire(pool.queues.in_order(self.tenant.as_ref(), memory), growing).await? {
+            let in_order = async {
+                if inline {
+                    memory.await
+                } else {
+                    self.budget.large_queues.in_order(self.tenant.as_ref(), memory).await
+                }
+            };
+            match self.budget.overdraft.acquire(in_order, growing).await? {
                 Grant::Memory(memory) => permit = Some(memory.ok()?),
                 Grant::Overdraft(overdraft) => *self.overdraft.lock() = Some(overdraft),
             }
@@ -519,6 +528,23 @@ mod tests {
         };
         tokio::join!(biased; upload("a"), upload("a"), upload("a"), upload("b"), async { drop(full) });
         assert_eq!(*order.lock(), ["a", "b", "a", "a"]);
+    }
+
+    #[tokio::test]
+    async fn small_work_is_served_in_the_order_of_its_arrival() {
+        let budget = DecodeBudget::new(4 << 20, 1, LONG);
+        let (_, full) = budget.request_budget().work(1 << 20, || ((), 1 << 20)).await.unwrap();
+        let order = Arc::new(Mutex::new(Vec::new()));
+        let upload = async |number: usize| {
+            let order = order.clone();
+            let work = move || {
+                order.lock().push(number);
+                ((), 0)
+            };
+            budget.request_budget().work(512 << 10, work).await.unwrap();
+        };
+        tokio::join!(biased; upload(1), upload(2), async { drop(full) }, upload(3));
+        assert_eq!(*order.lock(), [1, 2, 3]);
     }
 
     #[tokio::test]
