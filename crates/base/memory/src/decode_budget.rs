@@ -328,6 +328,11 @@ impl RequestState {
         if inline && let Ok(permit) = pool.budget.clone().try_acquire_many_owned(permits) {
             return Ok((self.reservation(Some(permit), bytes), None));
         }
+        // Decoded profiles keep their memory while they wait for the WAL archive, and a few of them fill the small pool.
+        // This fails while large work waits, because its waiter holds all free permits.
+        if inline && let Ok(permit) = self.budget.large.budget.clone().try_acquire_many_owned(permits) {
+            return Ok((self.reservation(Some(permit), bytes), None));
+        }
         let waiting = async {
             let mut reservation = self.reserve(pool, bytes, inline).await?;
             if inline {
@@ -364,9 +369,10 @@ impl RequestState {
     }
 
     fn reservation(&self, permit: Option<OwnedSemaphorePermit>, bytes: usize) -> DecodeReservation {
-        self.held_bytes.fetch_add(bytes, Ordering::Relaxed);
-        // Work larger than the budget runs alone, so it counts only as the whole budget.
-        let counted = Some(self.budget.counted.count(bytes.min(self.budget.max_bytes)));
+        let held = self.held_bytes.fetch_add(bytes, Ordering::Relaxed);
+        // A request larger than the budget runs alone, so it counts only as the whole budget. Otherwise its profiles would
+        // take the room in the heads for which they then wait.
+        let counted = Some(self.budget.counted.count(bytes.min(self.budget.max_bytes.saturating_sub(held))));
         DecodeReservation { permit, bytes, held_bytes: Some(self.held_bytes.clone()), counted, ceiling: None }
     }
 }
@@ -531,9 +537,30 @@ mod tests {
     }
 
     #[tokio::test]
+    async fn small_work_uses_the_free_memory_of_large_work() {
+        let budget = DecodeBudget::new(4 << 20, 1, SHORT);
+        let mut held = Vec::new();
+        while let Ok((_, reservation)) = budget.request_budget().work(1 << 20, || ((), 1 << 20)).await {
+            held.push(reservation);
+        }
+        assert_eq!(held.len(), 4);
+    }
+
+    #[tokio::test]
+    async fn a_request_counts_at_most_as_the_whole_budget() {
+        let process = Budget::unlimited();
+        let request_budget = DecodeBudget::within(&process, 4 << 20, 1, SHORT).request_budget();
+        for _ in 0..8 {
+            request_budget.keep(request_budget.work(1 << 20, || ((), 1 << 20)).await.unwrap().1);
+        }
+        assert_eq!(process.used_bytes(), 4 << 20);
+    }
+
+    #[tokio::test]
     async fn small_work_is_served_in_the_order_of_its_arrival() {
         let budget = DecodeBudget::new(4 << 20, 1, LONG);
         let (_, full) = budget.request_budget().work(1 << 20, || ((), 1 << 20)).await.unwrap();
+        let _large = budget.request_budget().work(3 << 20, || ((), 3 << 20)).await.unwrap();
         let order = Arc::new(Mutex::new(Vec::new()));
         let upload = async |number: usize| {
             let order = order.clone();
