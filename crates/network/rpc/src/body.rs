@@ -16,7 +16,7 @@ use http::{Extensions, HeaderMap};
 use http_body::Frame;
 use http_body_util::BodyExt;
 use parking_lot::Mutex;
-use tonic::Status;
+use tonic::{Code, Status};
 
 use crate::encoding::{Encoding, Target};
 use crate::errors::to_status;
@@ -200,6 +200,8 @@ pub(crate) struct LimitedMessage {
 impl LimitedMessage {
     fn fault(&self, error: &Status) -> Option<Fault> {
         match &self.web {
+            // tonic would call the broken connection of a client an error of the server.
+            None if error.code() != Code::Cancelled => Some(broken(axum::Error::new(error.clone()))),
             None => fault_in(error),
             Some(why) => why.take().or_else(|| Some(Fault::invalid(error.message().to_owned()))),
         }
