@@ -72,6 +72,22 @@ fn files_of_every_format_are_shown_listed_and_compared() {
 }
 
 #[test]
+fn files_in_different_units_are_not_compared() {
+    let server = Server::start(&[]);
+    let client = server.client();
+    let [left, right] = ["nanoseconds", "milliseconds"].map(|unit| {
+        let mut writer = PprofWriter::new();
+        writer.sample_type("cpu", unit);
+        let main = writer.frame("main");
+        writer.sample(&[main], &[2000], &[]);
+        upload(&client, "cpu.pb", &writer.finish()).1["id"].take()
+    });
+    let both = json!({ "leftId": left, "rightId": right }).to_string();
+    let (status, text) = client.post(&format!("/{SERVICE}/Diff"), "application/json", &[], both.as_bytes()).unwrap();
+    assert!(status == 400 && text.contains("nanoseconds and milliseconds"), "{status} {text}");
+}
+
+#[test]
 fn invalid_files_are_rejected_and_not_stored() {
     let server = Server::start(&[]);
     let client = server.client();

@@ -23,7 +23,7 @@ use flamestore_flamegraph::{Diff, FunctionTable, FunctionTableDiff, ListedOrigin
 use flamestore_limits::Overrides;
 use flamestore_memory::{ReadAttempt, RequestBudget, UploadSize};
 use flamestore_model::frame::OwnCode;
-use flamestore_model::{Fault, FaultId, Kind, TenantId};
+use flamestore_model::{Fault, FaultId, Kind, TenantId, Unit};
 use flamestore_objstore::document::EditLocks;
 use flamestore_objstore::{Bucket, Object, sealed};
 use flamestore_proto::adhocprofiles::v1 as wire;
@@ -245,6 +245,13 @@ impl AdHocRpc {
             };
             let left = of(&left, &left_file, Some(&wanted))?;
             let right = of(&right, &right_file, Some(&wanted))?;
+            if let (DeclaredUnit::Unit(before), DeclaredUnit::Unit(after)) = (&left.unit, &right.unit)
+                && Unit::parse(before) != Unit::parse(after)
+            {
+                return Err(Fault::invalid(format!(
+                    "the two profiles have {wanted} in different units: {before} and {after}"
+                )));
+            }
             let diff = Diff::new(&left.tree, &right.tree, max_nodes);
             let metadata = metadata(&left, "double");
             let table = max_functions
