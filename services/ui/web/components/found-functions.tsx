@@ -85,7 +85,9 @@ export function FoundFunctions({ text, types, selector, range }: Props) {
           return (
             <>
               {all.every(({ found }) => found.length === 0) && (
-                <p class="quiet pad">No function has “{text}” in its name.</p>
+                <p class="quiet pad">
+                  No function with {types.map(({ title }) => title).join(' or ')} has “{text}” in its name.
+                </p>
               )}
               {all.map((one) => (
                 <FoundOfType key={one.type.id} text={text} hasTitle={all.length > 1} {...one} />
