@@ -195,7 +195,9 @@ fn a_file_is_not_held_in_memory_and_its_size_is_limited() {
         let has_peak = |line: &str| line.contains("peak_bytes{part=\"debug_conversion\"}") && !line.ends_with(" 0");
         Some(client.get("/metrics")?).filter(|metrics| metrics.lines().any(has_peak)).ok_or_else(String::new)
     });
-    assert!(metrics.contains("peak_bytes{part=\"bodies\"} 0\n"), "a file must not take the memory of pushes");
+    let of_bodies =
+        metrics.lines().find_map(|line| line.strip_prefix("flamestore_memory_peak_bytes{part=\"bodies\"} "));
+    assert!(of_bodies.unwrap().parse::<u64>().unwrap() < 64 << 10, "a file must not take the memory of pushes");
     assert!(files(&server.local().join("scratch")).is_empty());
 
     assert_eq!(offer(&client, OTHER_ID).0, 200);

@@ -143,7 +143,7 @@ fn refusals_and_changes_are_recorded_without_secrets() {
     assert_eq!(results, ["ok", "not-found", "ok"], "{changes:?}");
     assert!(changes[0].contains("SettingsService/Set") && changes[2].contains("old"), "{changes:?}");
     let refused = lines("credential=grafana reason=missing_role role=writer route=ingest address=127.0.0.1:");
-    assert_eq!(refused.len(), 1, "{log}");
+    assert_eq!(refused.len(), 3, "{log}");
 
     seen += &[log.clone(), root.get("/metrics").unwrap(), root.get("/config").unwrap()].concat();
     let encoded = &basic("app", &token("app"))[0].1["Basic ".len()..];
