@@ -113,7 +113,7 @@ pub(crate) struct Bench {
     open: bool,
 }
 
-/// What remains when all commands have ended and their folders are gone.
+/// The results, which outlast the commands and their folders.
 struct Measured {
     names: [String; 2],
     timings: Timings,

@@ -292,7 +292,7 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
     // The log of a job must say why it has failed, wherever the output goes.
     let shows_verdicts = io::stdout().is_terminal() && matches!(form, Form::Table | Form::Sums);
     if args.file.is_some() || (!shows_verdicts && verdicts.iter().any(Verdict::holds)) {
-        // Nobody may read it, and the exit code must stay.
+        // A closed standard error must not change the exit code.
         let _ = verdict::write(&mut io::stderr(), &verdicts, Paint::OFF);
     }
     let exit = verdict::exit(&verdicts)?;

@@ -1,4 +1,4 @@
-//! What flamectl knows about the run behind some profiles, and tells a comparison by a label.
+//! The facts about the run behind some profiles, which flamectl passes to a comparison in a label.
 
 use serde::{Deserialize, Serialize};
 

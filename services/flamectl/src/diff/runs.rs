@@ -19,7 +19,7 @@ const NOISES_OF_TIME: f64 = 0.5;
 /// Equal allocations differ by this multiple of their noise in 1 of 300 comparisons.
 const NOISES_OF_OTHER_UNITS: f64 = 1.5;
 
-/// What two files tell beyond their comparison.
+/// The facts in two files that their comparison lacks.
 #[derive(Debug, Default)]
 pub(crate) struct FileFacts {
     /// Neither is a recording of a running service.

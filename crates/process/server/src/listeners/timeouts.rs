@@ -104,7 +104,7 @@ pub(crate) struct TimeoutBody {
     drain: Option<Drain>,
 }
 
-/// What discarding an unread body needs.
+/// The state for discarding an unread body.
 pub(crate) struct Drain {
     pub(crate) must_close: MustClose,
     pub(crate) slots: Arc<ConnectionSlots>,
