@@ -1,7 +1,7 @@
 //! `flamectl diff`: compares the functions of two selections. Conditions on the changes can fail a build.
 
 use std::io::{self, IsTerminal};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::{Args, ColorChoice, ValueEnum};
@@ -116,7 +116,7 @@ pub(crate) struct Diff {
 
 /// The forms of a comparison.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-enum Form {
+pub(crate) enum Form {
     /// The functions that explain the difference, with their cost per instance before and after.
     Table,
     /// The plain sums of each function on both sides, and their change.
@@ -125,6 +125,21 @@ enum Form {
     Json,
     /// The result, the ten largest causes and the conditions, for a pull request or the summary of a job.
     Markdown,
+}
+
+impl Form {
+    pub(crate) fn of_file(path: Option<&Path>) -> Form {
+        let Some(path) = path else { return Form::Table };
+        match Ending::of(path) {
+            None | Some(Ending::Text) => Form::Table,
+            Some(Ending::Json) => Form::Json,
+            Some(Ending::Markdown) => Form::Markdown,
+            Some(_) => {
+                ending::warn_of_default(path, "a table", ".txt, .md and .json");
+                Form::Table
+            }
+        }
+    }
 }
 
 /// The functions of both sides, and their changes.
@@ -338,16 +353,7 @@ impl TakesFiles for Diff {
 
 impl Diff {
     fn form(&self) -> Form {
-        let (None, Some(path)) = (self.output, &self.file) else { return self.output.unwrap_or(Form::Table) };
-        match Ending::of(path) {
-            None | Some(Ending::Text) => Form::Table,
-            Some(Ending::Json) => Form::Json,
-            Some(Ending::Markdown) => Form::Markdown,
-            Some(_) => {
-                ending::warn_of_default(path, "a table", ".txt, .md and .json");
-                Form::Table
-            }
-        }
+        self.output.unwrap_or_else(|| Form::of_file(self.file.as_deref()))
     }
 
     /// Names the conditions and the output that compare sums of sides that were not profiled equally long.

@@ -14,7 +14,6 @@ use crate::columns::{Lines, plain};
 use crate::diff::markdown::{cell, code, write_verdicts};
 use crate::diff::verdict::{self, Verdict};
 use crate::diff::{self, SameWork};
-use crate::ending::{self, Ending};
 use crate::failure::Failure;
 use crate::output::Output;
 use crate::paint::Paint;
@@ -37,15 +36,10 @@ pub(super) enum Form {
 
 impl Form {
     pub(super) fn of_file(path: Option<&Path>) -> Form {
-        let Some(path) = path else { return Form::Table };
-        match Ending::of(path) {
-            None | Some(Ending::Text) => Form::Table,
-            Some(Ending::Json) => Form::Json,
-            Some(Ending::Markdown) => Form::Markdown,
-            Some(_) => {
-                ending::warn_of_default(path, "a table", ".txt, .md and .json");
-                Form::Table
-            }
+        match diff::Form::of_file(path) {
+            diff::Form::Table | diff::Form::Sums => Form::Table,
+            diff::Form::Json => Form::Json,
+            diff::Form::Markdown => Form::Markdown,
         }
     }
 }
