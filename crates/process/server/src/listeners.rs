@@ -261,7 +261,7 @@ impl Listeners {
                 max_age,
                 config: self.config.clone(),
                 slots: slots.clone(),
-                });
+            });
             let connections = connections.clone();
             let open = open.clone();
             let stop = stop.clone();
