@@ -217,8 +217,14 @@ impl IngesterRole {
                 tokio::time::sleep(RETRY_DELAY).await;
             }
         }
-        self.lookups.forget_series();
+        self.forget_series();
         self.is_serving.store(true, Ordering::Release);
+    }
+
+    /// Other ingesters may have stored any series while they could not ask this one.
+    fn forget_series(&self) {
+        self.lookups.forget_series();
+        self.uploads.snapshots.forget_all();
     }
 
     /// Runs until the last flush or an eviction.
@@ -393,7 +399,7 @@ impl IngesterHandler for IngesterRole {
 
     fn probe(&self, was_unreachable: bool) -> Health {
         if was_unreachable {
-            self.lookups.forget_series();
+            self.forget_series();
         }
         match self.serving() {
             Err(_) => Health::Starting,
@@ -404,6 +410,10 @@ impl IngesterHandler for IngesterRole {
 
     async fn lookup(&self, lookup: &Lookup) -> Result<Vec<Presence>, Fault> {
         self.lookups.asked(lookup);
+        let is_of_new_profiles = !lookup.writer.is_empty() && !lookup.in_doubt;
+        if is_of_new_profiles {
+            self.uploads.snapshots.forget_series_of(&lookup.ids);
+        }
         self.engine.lookup(&lookup.ids).await
     }
 }

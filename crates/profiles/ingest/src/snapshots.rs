@@ -3,16 +3,20 @@
 //! Each such file counts from the start of its process, and has the label `__delta__=true`. The ingester remembers the counters
 //! of the last one, and subtracts them from the next. A file without a known predecessor is stored whole, with
 //! [`Mark::SINCE_START`]: it may be the only one of its process, or the ingester may have restarted.
+//!
+//! Counters are outdated once another ingester has stored a file of the process. That ingester asks this one whether the file is
+//! a retry, and this one then forgets the series. It forgets all series if it could not be asked for a while.
 
 use std::cmp::min_by_key;
+use std::collections::HashSet;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
 
 use flamestore_formats::{Arrival, RawProfile};
-use flamestore_model::TenantId;
 use flamestore_model::labels::names;
 use flamestore_model::marks::Mark;
 use flamestore_model::senders::ASSUMED_LABEL;
+use flamestore_model::{ProfileId, TenantId};
 use flamestore_pprof::Profile;
 use flamestore_pprof::counters::{Counters, vdso_address};
 use parking_lot::Mutex;
@@ -34,6 +38,8 @@ struct ProcessKey {
     tenant: TenantId,
     /// The hash of the labels.
     series: u64,
+    /// The hash by which other ingesters ask about the series: [`ProfileId::series`].
+    series_of_ids: Option<u32>,
     vdso_address: Option<u64>,
 }
 
@@ -77,16 +83,31 @@ pub(crate) fn is_cumulative(upload: &RawProfile) -> bool {
 }
 
 impl Snapshots {
+    /// Forgets the series of profiles that another ingester is about to store.
+    pub fn forget_series_of(&self, ids: &[ProfileId]) {
+        let mut known = self.0.lock();
+        if !known.is_empty() {
+            let moved: HashSet<u32> = ids.iter().filter_map(|id| id.series()).collect();
+            known.retain(|key, _| !key.series_of_ids.is_some_and(|series| moved.contains(&series)));
+        }
+    }
+
+    pub fn forget_all(&self) {
+        self.0.lock().clear();
+    }
+
     /// Removes from a file what earlier files of its process have, also those that are not stored yet. Returns `None` if one of
     /// them is newer. If there is none, the labels get the mark.
     pub(crate) fn subtract(
         &self,
         tenant: TenantId,
+        id: Option<ProfileId>,
         labels: &mut Vec<(String, String)>,
         profile: &mut Profile,
     ) -> Option<Newest> {
         labels.sort_unstable();
-        let key = ProcessKey { tenant, series: hash(&*labels), vdso_address: vdso_address(profile) };
+        let series_of_ids = id.and_then(ProfileId::series);
+        let key = ProcessKey { tenant, series: hash(&*labels), series_of_ids, vdso_address: vdso_address(profile) };
         let counters = Counters::of(profile);
         let mut known = self.0.lock();
         let previous = known.get(&key).cloned();
@@ -163,6 +184,8 @@ mod tests {
 
     use super::*;
 
+    const SERIES: u32 = 7;
+
     /// Returns what remains of a file whose only counter equals its time.
     fn subtract(snapshots: &Snapshots, count: i64) -> (i64, Option<Newest>) {
         let mut writer = PprofWriter::new();
@@ -171,7 +194,8 @@ mod tests {
         let frame = writer.frame("main");
         writer.sample(&[frame], &[count], &[]);
         let mut profile = decode(&writer.finish(), 0).unwrap();
-        let newest = snapshots.subtract(TenantId::parse("a").unwrap(), &mut Vec::new(), &mut profile);
+        let id = Some(ProfileId::of_content(SERIES, count as u128));
+        let newest = snapshots.subtract(TenantId::parse("a").unwrap(), id, &mut Vec::new(), &mut profile);
         (profile.values[0], newest)
     }
 
@@ -184,6 +208,16 @@ mod tests {
 
         drop([1400, 1500].map(|count| subtract(&snapshots, count)));
         assert_eq!(subtract(&snapshots, 1600).0, 300);
+    }
+
+    #[test]
+    fn a_file_is_a_first_one_again_after_another_ingester_had_its_series() {
+        let snapshots = Snapshots::default();
+        subtract(&snapshots, 1000).1.unwrap().keep();
+        snapshots.forget_series_of(&[ProfileId::of_content(SERIES + 1, 1)]);
+        assert_eq!(subtract(&snapshots, 1100).0, 100);
+        snapshots.forget_series_of(&[ProfileId::of_content(SERIES, 1)]);
+        assert_eq!(subtract(&snapshots, 1300).0, 1300);
     }
 
     #[test]

@@ -7,7 +7,7 @@ use flamestore_contract::{Ingester, Pushed};
 use flamestore_formats::RawProfile;
 use flamestore_limits::Overrides;
 use flamestore_memory::RequestBudget;
-use flamestore_model::{Fault, FaultId, Kind, TenantId};
+use flamestore_model::{Fault, FaultId, Kind, ProfileId, TenantId};
 use flamestore_pprof::encode::encode_profile;
 
 use crate::prepare::{PreparedProfile, Preparer};
@@ -53,7 +53,8 @@ impl UploadStore {
             let prepare = async {
                 check_total(push_bytes, &limits)?;
                 if is_cumulative(&upload.profile) {
-                    newest = self.subtract_stored(tenant, &mut upload.profile, &preparer).await?;
+                    let id = upload.content_id.map(|content| content.id);
+                    newest = self.subtract_stored(tenant, id, &mut upload.profile, &preparer).await?;
                 }
                 preparer.prepare(upload, &mut result.report).await
             };
@@ -95,6 +96,7 @@ impl UploadStore {
     async fn subtract_stored(
         &self,
         tenant: &TenantId,
+        id: Option<ProfileId>,
         upload: &mut RawProfile,
         preparer: &Preparer<'_>,
     ) -> Result<Option<Newest>, Fault> {
@@ -105,7 +107,7 @@ impl UploadStore {
         let tenant = tenant.clone();
         let mut labels = upload.labels.to_vec();
         let subtract = move || {
-            let newest = snapshots.subtract(tenant, &mut labels, &mut profile);
+            let newest = snapshots.subtract(tenant, id, &mut labels, &mut profile);
             ((newest, labels, encode_profile(&profile)), 0)
         };
         let ((newest, labels, pprof), _) = preparer.request_budget.work(2 * bytes, subtract).await?;
