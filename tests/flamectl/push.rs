@@ -5,8 +5,9 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use flamestore_clock::{Clock, SystemClock};
 use flamestore_pprof::encode::PprofWriter;
-use flamestore_tests::Server;
 use flamestore_tests::gzip::gzip;
+use flamestore_tests::member::{Member, shared_directory};
+use flamestore_tests::{Server, until};
 use serde_json::json;
 
 use crate::flamectl::fake::{answer, serve};
@@ -187,6 +188,43 @@ fn the_allocations_in_successive_heap_files_of_go_count_once() {
     assert_eq!(stored_kib(70, 1, "now-30m", &[]), 70, "a restart");
     let stacks = run(&server, &["query", "a", "--type", "alloc_space", "--sums", "-o", "collapsed"]);
     assert_eq!(stacks.text(), format!("main {}\n", 7370 << 10));
+}
+
+#[test]
+fn a_heap_file_does_not_silently_repeat_what_another_ingester_has_stored() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut flags = shared_directory(dir.path());
+    flags.push("-auth.multitenancy-enabled=true".into());
+    let mut members = vec![Member::start("all-0", "all", &flags, &[])];
+    let url = format!("http://{}", members[0].server.http());
+    let client = members[0].server.client();
+    // A second ingester gets about half of the tenants.
+    let tenants = Vec::from_iter((0..20).map(|n| format!("tenant-{n}")));
+    let push_all = |ingesters: u32, kib: i64, from: &str| {
+        let wanted = format!("pyroscope_distributor_ingester_clients {ingesters}");
+        until(&wanted, || client.get("/metrics")?.contains(&wanted).then_some(()).ok_or_else(String::new));
+        for tenant in &tenants {
+            let words = ["push", "-", "--service", "a", "--tenant", tenant, "--from", from];
+            run_at(&url, &words, &heap_of_go(kib, 1, 0)).text();
+        }
+    };
+    push_all(1, 1000, "now-50m");
+    members.push(Member::start("ingester-1", "ingester", &flags, &members));
+    push_all(2, 1060, "now-40m");
+    members[1].server.stop();
+    push_all(1, 1100, "now-10m");
+
+    let mut moved = 0;
+    for tenant in &tenants {
+        let query = ["query", "a", "--tenant", tenant, "--type", "alloc_space", "--from", "now-20m", "-o"];
+        let print = |form: &[&str]| run_at(&url, &[&query, form].concat(), &[]).text();
+        if print(&["json"]).contains("since-start") {
+            moved += 1;
+        } else {
+            assert_eq!(print(&["collapsed", "--sums"]), format!("main {}\n", 40 << 10), "{tenant}");
+        }
+    }
+    assert!(0 < moved && moved < tenants.len(), "{moved}");
 }
 
 #[test]

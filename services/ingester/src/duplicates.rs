@@ -3,7 +3,7 @@
 //! A push is accepted if another ingester cannot be asked about it. So every ingester sends its new ids to all others
 //! afterwards, and repeats that until they respond or are gone. The ids of those that are gone come from the bucket, and
 //! a successor treats those of a takeover as its own. So whoever stores the second copy finds the first. Its answers
-//! are marked from then until the merge.
+//! are marked from then until the merge. Before, they name the ingesters that it could not ask.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -72,6 +72,7 @@ impl<'a> Duplicates<'a> {
     async fn compare_with_members(&mut self) {
         let others = self.lookups.ingesters();
         let clock = &self.context.clock;
+        let started = self.lookups.now();
         // A retry can be stored between the lookup of a takeover and the commit of its block.
         let taken_over = self.engine.take_ids_of_takeovers();
         self.compare_with_own(&taken_over).await;
@@ -88,6 +89,9 @@ impl<'a> Duplicates<'a> {
                 if is_final {
                     self.batches[at].waiting.remove(&member.id);
                 }
+            }
+            if self.batches.iter().all(|batch| !batch.waiting.contains(&member.id)) {
+                self.lookups.compared(member, started);
             }
         }
         self.batches.retain(|batch| {

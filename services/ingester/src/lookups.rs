@@ -27,7 +27,7 @@ use tokio::sync::{Notify, watch};
 
 use crate::config;
 use absent::AbsentIds;
-use state::{Call, LookupState};
+use state::{Call, LookupState, Tick};
 
 const PROBE_INTERVAL: Duration = Duration::from_millis(500);
 /// A replay waits this long for a retry that another ingester is storing. Afterwards, a merge removes the second copy.
@@ -84,6 +84,16 @@ impl Lookups {
     /// The other ingesters that serve lookups.
     pub(crate) fn ingesters(&self) -> Vec<Arc<Member>> {
         self.state().ingesters()
+    }
+
+    /// The time for [`Lookups::compared`].
+    pub(crate) fn now(&self) -> Tick {
+        self.state.lock().now()
+    }
+
+    /// Records that an ingester has compared all ids that were stored until `started`.
+    pub(crate) fn compared(&self, member: &Member, started: Tick) {
+        self.state.lock().compared(member, started);
     }
 
     /// Returns the ids of ingesters that are gone or cannot be asked, as far as no earlier call has returned them.
@@ -170,6 +180,10 @@ impl OtherIngesters for Lookups {
             || (2 * silent.len() < members.len() && !silent.iter().any(|(member, _)| member.has(Role::Ingester)))
     }
 
+    fn unasked(&self) -> Vec<String> {
+        self.state().unasked().iter().map(|member| member.id.clone()).collect()
+    }
+
     async fn find(&self, ids: &[ProfileId]) -> Vec<Presence> {
         let mut found = vec![Presence::Absent; ids.len()];
         if ids.iter().all(|id| id.series().is_none()) {
@@ -191,7 +205,8 @@ impl OtherIngesters for Lookups {
         // An ingester that has left the table has saved its ids before.
         drop(self.state());
         let has_absent_ids = self.load_absent().await;
-        let state = self.state.lock();
+        let mut state = self.state.lock();
+        state.note_unasked(ids, started);
         for (id, found) in ids.iter().zip(&mut found) {
             if self.absent.contains(*id) {
                 *found = Presence::Stored;
@@ -209,10 +224,12 @@ impl OtherIngesters for Lookups {
         }
         let lookup = Lookup { ids: ids.to_vec(), writer: writer.to_owned(), in_doubt: true };
         self.asked(&lookup);
+        let started = self.now();
         let mut others = self.ingesters();
         others.retain(|member| member.id != writer);
         let answers = join_all(others.iter().map(|member| self.ask_until_decided(member, &lookup))).await;
         self.load_absent().await;
+        self.state.lock().note_unasked(ids, started);
         let stored = answers.into_iter().flatten().flat_map(|answers| ids.iter().zip(answers));
         let stored = stored.filter(|(_, answer)| *answer == Presence::Stored).map(|(id, _)| id);
         stored.chain(ids.iter().filter(|id| self.absent.contains(**id))).copied().collect()

@@ -29,6 +29,9 @@ pub enum Missing {
     Stacks,
     /// Two ingesters have stored retried profiles, and no merge has removed the second copies yet.
     Deduplication,
+    /// The answering ingester has stored profiles while this other one could not be asked whether it has them. A querier
+    /// replaces it by [`Missing::Deduplication`] if it reads both, and otherwise removes it.
+    Unasked(String),
     /// A process did not respond.
     Process(String),
 }
@@ -68,7 +71,7 @@ impl Missing {
             Missing::ExpiredProfiles => "expired-profiles",
             Missing::History => "history",
             Missing::Stacks => "stacks",
-            Missing::Deduplication => "deduplication",
+            Missing::Deduplication | Missing::Unasked(_) => "deduplication",
             Missing::Process(_) => "process",
         }
     }
@@ -86,7 +89,7 @@ impl Missing {
             Missing::ExpiredProfiles => "expired profiles (only their summaries remain)",
             Missing::History => "expired profiles that no summary has",
             Missing::Stacks => "stacks over querier.max_query_bytes",
-            Missing::Deduplication => "which retried profiles count twice",
+            Missing::Deduplication | Missing::Unasked(_) => "which retried profiles count twice",
             Missing::Process(name) => name,
         }
     }
@@ -148,6 +151,17 @@ impl Completeness {
     #[must_use]
     pub fn without_losses(&self) -> Self {
         self.iter().filter(|missing| !missing.is_loss()).cloned().collect()
+    }
+
+    /// Removes all [`Missing::Unasked`], and returns their ingesters.
+    pub fn take_unasked(&mut self) -> Vec<String> {
+        let mut ingesters = Vec::new();
+        self.0.retain(|missing| {
+            let Missing::Unasked(ingester) = missing else { return true };
+            ingesters.push(ingester.clone());
+            false
+        });
+        ingesters
     }
 
     pub fn add(&mut self, missing: Missing) {

@@ -6,7 +6,8 @@ use flamestore_flamegraph::columns::{ProfileColumns, TreeColumns};
 use flamestore_flamegraph::heatmap::{Observation, ObservedSeries, OmittedSpans};
 use flamestore_flamegraph::{ProfileMerge, SampleTable, Tree};
 use flamestore_model::{
-    Annotation, Completeness, Cost, Fault, LabelSet, Note, Point, ProfileId, QueryCost, Reads, SeriesPoints, TimeRange,
+    Annotation, Completeness, Cost, Fault, LabelSet, Missing, Note, Point, ProfileId, QueryCost, Reads, SeriesPoints,
+    TimeRange,
 };
 use flamestore_proto::flamestore::internal::v1 as wire;
 use flamestore_stacks::tables::NO_MAPPING;
@@ -39,15 +40,17 @@ pub(crate) fn response_from_wire(message: wire::ReadAnswer) -> Result<Answer<Byt
     }
 }
 
-fn envelope(Answer { completeness, reads, .. }: Answer<()>) -> wire::ReadAnswer {
+fn envelope(Answer { mut completeness, reads, .. }: Answer<()>) -> wire::ReadAnswer {
+    let unasked = completeness.take_unasked();
     let missing = completeness.iter().map(|missing| missing.name().to_owned()).collect();
-    wire::ReadAnswer { missing, reads: reads_to_wire(&reads), ..Default::default() }
+    wire::ReadAnswer { missing, unasked, reads: reads_to_wire(&reads), ..Default::default() }
 }
 
 fn open(message: wire::ReadAnswer) -> Result<Answer<Option<WireResult>>, Fault> {
-    let wire::ReadAnswer { fault, missing, reads, result, .. } = message;
+    let wire::ReadAnswer { fault, missing, unasked, reads, result, .. } = message;
     crate::fault::check(fault)?;
-    let completeness = Completeness::parse(missing.iter().map(String::as_str));
+    let mut completeness = Completeness::parse(missing.iter().map(String::as_str));
+    completeness.merge(&unasked.into_iter().map(Missing::Unasked).collect());
     Ok(Answer { value: result, completeness, reads: reads_from_wire(&reads) })
 }
 
@@ -357,7 +360,7 @@ fn equal_lengths(lengths: &[usize]) -> Result<(), Fault> {
 #[cfg(test)]
 mod tests {
     use flamestore_flamegraph::TreeMerger;
-    use flamestore_model::{Labels, Missing};
+    use flamestore_model::Labels;
 
     use super::*;
 

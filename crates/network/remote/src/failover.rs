@@ -50,12 +50,15 @@ pub struct Failover<'a> {
     can_try_another: fn(&Fault) -> bool,
     give_up_after: Option<Duration>,
     is_bucket_failing: bool,
+    on_part: Option<&'a OnPart<'a>>,
 }
+
+type OnPart<'a> = dyn Fn(&Member, &mut AnswerPart) + Sync + 'a;
 
 impl<'a> Failover<'a> {
     pub fn new(peers: &'a Peers, role: Role, members: impl IntoIterator<Item = &'a Member>) -> Self {
         let untried = members.into_iter().collect();
-        Failover { peers, role, untried, can_try_another, give_up_after: None, is_bucket_failing: false }
+        Failover { peers, role, untried, can_try_another, give_up_after: None, is_bucket_failing: false, on_part: None }
     }
 
     /// Replaces [`can_try_another`].
@@ -74,6 +77,12 @@ impl<'a> Failover<'a> {
     #[must_use]
     pub fn without_bucket(self) -> Self {
         Failover { is_bucket_failing: true, ..self }
+    }
+
+    /// Shows each part of a read, with the member that has sent it, before it is passed on.
+    #[must_use]
+    pub fn inspecting(self, on_part: &'a OnPart<'a>) -> Self {
+        Failover { on_part: Some(on_part), ..self }
     }
 
     /// Reads a scope of each member. The read can move to another member before each answer, but not within a list.
@@ -97,11 +106,15 @@ impl<'a> Failover<'a> {
             };
             let (member, mut part, mut parts) =
                 self.first_answer(ask, |(_, part, _)| part.answer.lacks_bucket()).await?;
-            while !part.is_last {
+            loop {
+                self.on_part.inspect(|on_part| on_part(member, &mut part));
+                let is_last = part.is_last;
                 out.send(part).await;
+                if is_last {
+                    break;
+                }
                 part = next_result(&mut parts, &SignsOfLife::default()).await?;
             }
-            out.send(part).await;
             self.untried.push_front(member);
             current = Some(parts);
         }

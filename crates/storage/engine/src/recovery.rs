@@ -74,6 +74,9 @@ pub trait OtherIngesters: Send + Sync {
     /// Returns the state of profiles of `writer` in all further ingesters. Unlike the other calls, it changes nothing there.
     async fn find_copies(&self, writer: &str, ids: &[ProfileId]) -> Vec<Presence>;
 
+    /// Returns the ingesters that have not responded to a lookup for a new profile, and have not compared its id since.
+    fn unasked(&self) -> Vec<String>;
+
     /// Returns whether the members that could take this store over respond, and so hear what it announces.
     async fn are_reachable(&self) -> bool;
 }
@@ -92,6 +95,10 @@ impl OtherIngesters for NoOtherIngesters {
 
     async fn find_copies(&self, _: &str, ids: &[ProfileId]) -> Vec<Presence> {
         self.find(ids).await
+    }
+
+    fn unasked(&self) -> Vec<String> {
+        Vec::new()
     }
 
     async fn are_reachable(&self) -> bool {

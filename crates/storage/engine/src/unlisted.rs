@@ -43,7 +43,8 @@ impl Engine {
     ) -> Result<(), Fault> {
         let store = self.started()?;
         let snapshot = store.unlisted(tenant, unlisted)?;
-        let mut missing = Completeness::default();
+        // A second copy is first unasked, then stored, and found before it stops being unasked. So the order of these reads matters.
+        let mut missing: Completeness = store.others.unasked().into_iter().map(Missing::Unasked).collect();
         missing.add_if(self.has_duplicates.load(Ordering::Relaxed), Missing::Deduplication);
         store.read_lacking(tenant, snapshot, &missing, queries, out).await
     }

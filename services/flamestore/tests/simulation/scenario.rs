@@ -23,8 +23,6 @@ pub(crate) const SERVICES: u64 = 6;
 const HEALING: Duration = Duration::from_secs(60);
 /// A lost request to merge the copies of a retry is repeated after a minute.
 const MERGING: Duration = Duration::from_secs(150);
-/// Time in which the ingesters find a duplicate and mark their answers: one interval of their comparison.
-const FINDING: Duration = Duration::from_secs(5);
 const RETENTION_HOURS: i64 = 120;
 const HOUR_NANOS: i64 = 3_600_000_000_000;
 
@@ -425,12 +423,8 @@ impl Scenario {
             sleep(Duration::from_secs(if is_after_retries { 1 } else { 8 })).await;
             self.model.lock().stranded_after = None;
             let started = if is_after_retries { self.world.elapsed() } else { ended };
-            let mut unmarked_since = None;
             while let Some(problem) = self.problem().await? {
-                let now = self.world.elapsed();
-                unmarked_since =
-                    matches!(problem, Problem::UnmarkedDuplicate(_)).then(|| unmarked_since.unwrap_or(now));
-                if unmarked_since.is_some_and(|since| now > since + FINDING) {
+                if matches!(problem, Problem::UnmarkedDuplicate(_)) {
                     return Err(format!("P2: no mark tells that {problem}"));
                 }
                 let limit = if matches!(problem, Problem::Incomplete(_)) { HEALING } else { MERGING };

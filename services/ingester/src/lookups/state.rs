@@ -14,7 +14,7 @@ const MAX_SERIES: usize = 200_000;
 const MAX_DOUBTS: usize = 50_000;
 
 /// Counts the changes of the state, to order them against the start of a lookup.
-pub(super) type Tick = u64;
+pub(crate) type Tick = u64;
 /// An ingester, and the indexes of the ids to ask it about.
 pub(super) type Call = (Arc<Member>, Vec<usize>);
 
@@ -36,6 +36,10 @@ pub(super) struct LookupState {
 struct Ingester {
     member: Arc<Member>,
     is_reachable: bool,
+    /// The last time at which it became reachable again.
+    returned_at: Tick,
+    /// The last time at which a profile was stored without its response, until it has compared that id.
+    unasked_at: Option<Tick>,
 }
 
 impl LookupState {
@@ -50,13 +54,16 @@ impl LookupState {
         if self.ingesters.iter().map(|known| process(&known.member)).eq(members.iter().map(process)) {
             return false;
         }
-        let has_failed = |member: &Member| {
-            self.ingesters.iter().any(|known| !known.is_reachable && process(&known.member) == process(member))
+        let ingester = |member: Member| {
+            let known = self.ingesters.iter().find(|known| process(&known.member) == process(&member));
+            Ingester {
+                is_reachable: known.is_none_or(|known| known.is_reachable),
+                returned_at: known.map_or(0, |known| known.returned_at),
+                unasked_at: known.and_then(|known| known.unasked_at),
+                member: member.into(),
+            }
         };
-        self.ingesters = members
-            .into_iter()
-            .map(|member| Ingester { is_reachable: !has_failed(&member), member: member.into() })
-            .collect();
+        self.ingesters = members.into_iter().map(ingester).collect();
         self.forget_series();
         true
     }
@@ -100,6 +107,35 @@ impl LookupState {
             // The ingester may have got the series after it responded, and has then asked this one.
             sharers.retain(|(sharer, since)| *sharer != index || *since > started);
         }
+    }
+
+    /// Notes the ingesters that may have the series of new profiles, and were unreachable at some time since `started`.
+    pub(super) fn note_unasked(&mut self, ids: &[ProfileId], started: Tick) {
+        self.tick += 1;
+        let was_unreachable = |ingester: &Ingester| !ingester.is_reachable || ingester.returned_at > started;
+        for (index, ingester) in self.ingesters.iter_mut().enumerate().filter(|(_, it)| was_unreachable(it)) {
+            let may_have = |series: u32| {
+                self.sharers.get(&series).is_none_or(|sharers| sharers.iter().any(|(sharer, _)| *sharer == index))
+            };
+            if ids.iter().filter_map(|id| id.series()).any(may_have) {
+                ingester.unasked_at = Some(self.tick);
+            }
+        }
+    }
+
+    pub(super) fn now(&self) -> Tick {
+        self.tick
+    }
+
+    /// Records that an ingester has compared all ids that were stored until `started`.
+    pub(super) fn compared(&mut self, member: &Member, started: Tick) {
+        if let Some(index) = self.index_of(&member.id) {
+            self.ingesters[index].unasked_at.take_if(|at| *at <= started);
+        }
+    }
+
+    pub(super) fn unasked(&self) -> Vec<Arc<Member>> {
+        self.members(|ingester| ingester.unasked_at.is_some())
     }
 
     /// Records a lookup by another process.
@@ -150,7 +186,10 @@ impl LookupState {
     }
 
     pub(super) fn responded(&mut self, member: &Member) {
-        self.index_of(&member.id).inspect(|index| self.ingesters[*index].is_reachable = true);
+        let Some(index) = self.index_of(&member.id) else { return };
+        self.tick += 1;
+        self.ingesters[index].is_reachable = true;
+        self.ingesters[index].returned_at = self.tick;
     }
 
     pub(super) fn ingesters(&self) -> Vec<Arc<Member>> {
@@ -214,6 +253,21 @@ mod tests {
         assert_eq!(asked(&mut state, 3), [""; 0]);
         state.asked(&lookup("a", 4, false));
         assert_eq!(asked(&mut state, 5), ["a"]);
+    }
+
+    #[test]
+    fn a_silent_ingester_is_unasked_until_a_later_comparison() {
+        let mut state = state();
+        let (started, _) = state.plan(&[id(1)]);
+        state.answered(&member("a"), id(1), Presence::Absent, started);
+        for name in ["a", "b"] {
+            state.failed(&member(name));
+        }
+        state.note_unasked(&[id(2)], started);
+        state.compared(&member("b"), started);
+        assert_eq!(state.unasked().iter().map(|member| &member.id).collect::<Vec<_>>(), ["b"]);
+        state.compared(&member("b"), state.now());
+        assert!(state.unasked().is_empty());
     }
 
     #[test]

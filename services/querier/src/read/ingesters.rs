@@ -1,13 +1,16 @@
 //! Reads the profiles that are in no listed block. If their ingester does not answer, a failover ingester does.
 
+use std::collections::HashSet;
+use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use flamestore_contract::{AnswerSender, AnswerStream, Query, Reader, Scope, Unlisted, combine, produce};
+use flamestore_contract::{AnswerPart, AnswerSender, AnswerStream, Query, Reader, Scope, Unlisted, combine, produce};
 use flamestore_index::{Writer, part_of};
-use flamestore_model::{Fault, FaultId, Missing, TenantId};
+use flamestore_model::{Completeness, Fault, FaultId, Missing, TenantId};
 use flamestore_remote::{Failover, is_unreachable};
 use flamestore_ring::{Member, Ring, Role, key};
+use parking_lot::Mutex;
 
 use super::sources::{Sources, forward, unanswered};
 use super::{Shared, WITHOUT_INDEX};
@@ -29,14 +32,33 @@ impl Reader for Ingesters<'_> {
     }
 }
 
+/// Finds two ingesters in one read that may both have stored a retry. A failover ingester removes such copies itself.
+#[derive(Default)]
+struct Overlap {
+    answering: HashSet<String>,
+    /// The ingesters that the answering ones could not ask.
+    unasked: HashSet<String>,
+}
+
+impl Overlap {
+    /// Marks the answer that comes second of the two.
+    fn mark(&mut self, ingester: &str, completeness: &mut Completeness) {
+        self.answering.insert(ingester.to_owned());
+        self.unasked.extend(completeness.take_unasked());
+        completeness.add_if(!self.answering.is_disjoint(&self.unasked), Missing::Deduplication);
+    }
+}
+
 impl Sources<'_> {
     /// Returns a stream for each writer that may have profiles in the time range of a query. The answers are partial if
     /// neither that ingester nor a failover ingester responds.
     pub(super) fn ingesters<'a>(&'a self, tenant: &'a TenantId, queries: &'a [Query]) -> Vec<AnswerStream<'a>> {
+        let overlap = Arc::new(Mutex::new(Overlap::default()));
         let stream = |writer: &'a Writer| {
+            let overlap = overlap.clone();
             produce(move |out| async move {
                 let mut pending = queries;
-                let why = match self.read_ingester(tenant, writer, &mut pending, &out).await {
+                let why = match self.read_ingester(tenant, writer, &overlap, &mut pending, &out).await {
                     Err(fault) if is_unreachable(&fault) => fault.message,
                     ended => return ended,
                 };
@@ -58,6 +80,7 @@ impl Sources<'_> {
         &self,
         tenant: &TenantId,
         writer: &Writer,
+        overlap: &Mutex<Overlap>,
         pending: &mut &[Query],
         out: &AnswerSender,
     ) -> Result<(), Fault> {
@@ -70,10 +93,16 @@ impl Sources<'_> {
         let owner = self.member(writer).await;
         let is_doubtful = owner.as_ref().is_some_and(|owner| !cluster.is_healthy(owner) || peers.is_avoided(owner));
         let ring = cluster.ring(Role::Ingester);
+        let note_overlap = |member: &Member, part: &mut AnswerPart| {
+            if member.id == writer.ingester {
+                overlap.lock().mark(&member.id, &mut part.answer.completeness);
+            }
+        };
         let failover =
             Failover::new(peers, Role::Ingester, owner.iter().chain(self.stand_ins(&ring, writer, &unlisted)))
                 .moving_on(|fault| is_unreachable(fault) || fault.id == FaultId::BucketDenied)
-                .giving_up_after(is_doubtful.then_some(UNRESPONSIVE_TIMEOUT));
+                .giving_up_after(is_doubtful.then_some(UNRESPONSIVE_TIMEOUT))
+                .inspecting(&note_overlap);
 
         let own = &Scope::Unlisted(unlisted.clone());
         let copy = &Scope::Copy { ingester: writer.ingester.clone(), unlisted };

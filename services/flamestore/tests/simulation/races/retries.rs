@@ -49,6 +49,34 @@ fn a_retry_at_the_end_of_a_partition_counts_once() {
 }
 
 #[test]
+fn an_answer_with_both_copies_of_a_retry_is_marked_before_the_ingesters_compare_their_ids() {
+    run(async |cluster| {
+        cluster.flags.push(SYNC.into());
+        let profile = cluster.profile(0);
+        let ([first, second], front) = cluster.start_with(&profile).await;
+        sleep(COMPARISON).await;
+        first.process.set(Condition { is_deaf: true, is_mute: true, ..Condition::default() }, true);
+        let other = cluster.profile(0);
+        front.push(&other).await;
+        front.push(&profile).await;
+        assert_eq!([first.logged(), second.logged()], [1, 2]);
+        front.query().await.assert_exact(&[&profile, &other]);
+
+        first.process.set(Condition::default(), false);
+        let mut doubled_answers = 0;
+        for _ in 0..100 {
+            let answer = front.query().await;
+            if answer.counts.get(&profile.number) == Some(&2) {
+                assert!(answer.reply.reports_duplicates, "{answer:?}");
+                doubled_answers += 1;
+            }
+            sleep(Duration::from_millis(20)).await;
+        }
+        assert!(doubled_answers > 0);
+    });
+}
+
+#[test]
 fn a_retry_during_the_takeover_of_a_forgotten_ingester_counts_once() {
     run(async |cluster| {
         cluster.flags.push(SYNC.into());
