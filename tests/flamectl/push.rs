@@ -217,7 +217,7 @@ fn a_heap_file_does_not_silently_repeat_what_another_ingester_has_stored() {
     let mut moved = 0;
     for tenant in &tenants {
         let query = ["query", "a", "--tenant", tenant, "--type", "alloc_space", "--from", "now-20m", "-o"];
-        let print = |form: &[&str]| run_at(&url, &[&query, form].concat(), &[]).text();
+        let print = |form: &[&str]| run_at(&url, &[&query[..], form].concat(), &[]).text().to_owned();
         if print(&["json"]).contains("since-start") {
             moved += 1;
         } else {
