@@ -1,0 +1,1 @@
+//! Judges comparisons, so that flamectl, the UI and MCP only print the answer. It reads nothing.
