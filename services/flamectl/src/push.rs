@@ -11,6 +11,7 @@ use flamestore_formats::Format;
 use flamestore_formats::detect::is_gzip;
 use flamestore_formats::without_zstd_or_lz4;
 use flamestore_model::labels::names;
+use flamestore_model::senders::PYTHON_SPY;
 use flamestore_model::time::{HOUR_MS, MILLISECOND_NANOS};
 use flamestore_model::{FaultId, MillisRange, TimeRange, shell};
 use flamestore_pprof::Profile;
@@ -199,7 +200,7 @@ fn push_one(sender: &Sender<'_>, args: &Push) -> Result<Stored, Failure> {
     let is_gzip = is_gzip(&bytes);
     let mut args = args.clone();
     if args.spy_name.is_none() && is_of_py_spy(format, &bytes) {
-        args.spy_name = Some("pyspy".to_owned());
+        args.spy_name = Some(PYTHON_SPY.to_owned());
     }
     let has_more = bytes.len() as u64 == START_BYTES;
     let pprof =

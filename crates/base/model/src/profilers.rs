@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::labels::{LabelLookup, names};
-use crate::senders::{ALLOY_EBPF, DATADOG_SCOPE_PREFIX, RECORDER_LABEL, SANITISED_SCOPE, SCOPE, scope_of};
+use crate::senders::{FAMILIES, SANITISED_SCOPE, SCOPE, family_of};
 
 /// The labels that tell profilers apart.
 pub const PROFILER_LABELS: [&str; 3] = [SCOPE, SANITISED_SCOPE, names::OTEL];
@@ -25,20 +25,12 @@ pub enum ProfilerKind {
 
 impl ProfilerKind {
     pub fn of(labels: &impl LabelLookup) -> Self {
-        match scope_of(labels) {
-            ALLOY_EBPF => ProfilerKind::AlloyEbpf,
-            scope if scope == RECORDER_LABEL.1 => ProfilerKind::Recorder,
-            scope if scope.starts_with("com.grafana.pyroscope/") => ProfilerKind::Sdk,
-            scope if scope.starts_with("com.grafana.alloy/") => ProfilerKind::Alloy,
-            scope if scope.starts_with(DATADOG_SCOPE_PREFIX) => ProfilerKind::Datadog,
-            _ if labels.get(names::OTEL).is_some_and(|value| !value.is_empty()) => ProfilerKind::OpenTelemetry,
-            _ => ProfilerKind::Other,
-        }
+        family_of(labels).kind
     }
 
     /// Whether it sees processes that were not set up for it, and so usually also those of another profiler.
     pub fn is_external(self) -> bool {
-        matches!(self, ProfilerKind::Recorder | ProfilerKind::OpenTelemetry | ProfilerKind::AlloyEbpf)
+        FAMILIES.iter().any(|family| family.kind == self && family.is_external)
     }
 }
 

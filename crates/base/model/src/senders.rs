@@ -1,16 +1,25 @@
-//! The table of senders: how the profiles of each SDK and agent relate to time, and which of their figures are inexact.
-//! It generates docs/reference/senders.md.
+//! All facts about senders: the SDKs, agents and scrapers that send profiles. Other code asks these tables, and tests no
+//! label of a sender itself. Only the decoder of a format knows more about that format.
 //!
-//! A sender is recognised by the stored labels of a series, so the table also applies to profiles that are already stored.
+//! | table | a row is recognised by | it tells |
+//! |---|---|---|
+//! | [`SENDERS`] | any labels | how profiles relate to time, which figures are inexact, and how the runtime behaves |
+//! | [`FAMILIES`] | the scope, such as `com.datadoghq/go` | what all profilers of one maker have in common |
+//! | [`SPY_NAMES`] | the label `pyroscope_spy` | how an upload is prepared for storage |
+//!
+//! The labels are stored, so the first two tables also apply to profiles that are already stored.
 
-use std::fmt::Write;
+mod reference;
 
 use crate::labels::{LabelLookup, names};
 use crate::marks::{Mark, Marks};
 use crate::meaning::table::{BYTES_IN_USE, CPU_TIME, LIVE_OBJECTS, OBJECTS_IN_USE, OFF_CPU_TIME};
 use crate::meaning::{Entry, Meaning};
 use crate::profile_type::QuantityKind;
+use crate::profilers::ProfilerKind;
 use crate::time_text::parse_duration;
+
+pub use reference::reference;
 
 /// The label with which a sender says for how long each of its profiles stands.
 pub const INTERVAL_LABEL: &str = "profile_interval";
@@ -94,15 +103,16 @@ pub const SCOPE: &str = "otel.scope.name";
 pub const DATADOG_SCOPE_PREFIX: &str = "com.datadoghq/";
 /// The value of [`names::SPY`] for their uploads.
 pub const DATADOG_SPY: &str = "datadog";
-const DATADOG_JAVA_LABELS: &[&[(&str, &str)]] = &[&[(SCOPE, "com.datadoghq/java")]];
+/// The values of [`names::SPY`] that our own programs send too.
+pub const GO_SPY: &str = "gospy";
+pub const JAVA_SPY: &str = "javaspy";
+pub const PYTHON_SPY: &str = "pyspy";
 /// The label of the profiles whose CPU time `flamectl record` has measured itself.
 pub const RECORDER_LABEL: (&str, &str) = (SCOPE, "flamectl/record");
 /// [`SCOPE`] for tenants whose label names are sanitised.
-pub(crate) const SANITISED_SCOPE: &str = "otel_scope_name";
+pub const SANITISED_SCOPE: &str = "otel_scope_name";
 const ALLOY_SCRAPE: &str = "com.grafana.alloy/pyroscope.scrape";
-pub(crate) const ALLOY_EBPF: &str = "com.grafana.alloy/pyroscope.ebpf";
-const DOTNET_LABELS: &[&[(&str, &str)]] =
-    &[&[(SCOPE, "com.grafana.pyroscope/dotnet")], &[("spy_name", "dotnetspy")], &[(names::SPY, "dotnetspy")]];
+const ALLOY_EBPF: &str = "com.grafana.alloy/pyroscope.ebpf";
 /// In a condition: any value.
 const ANY: &str = "*";
 
@@ -129,7 +139,7 @@ enum Time {
     EndWithoutDuration,
 }
 
-/// A row of the table.
+/// A row of [`SENDERS`].
 pub struct Sender {
     pub name: &'static str,
     /// Each inner list has conditions that must all hold. An empty value means that the label is absent.
@@ -139,6 +149,10 @@ pub struct Sender {
     pub marks: &'static [(&'static Meaning, Mark)],
     /// The meaning of its types, for the manual.
     pub types: &'static str,
+    /// Its runtime compiles the code for many minutes, and costs more meanwhile.
+    warms_up_slowly: bool,
+    /// The CPU time of its garbage collector is in a [further part](crate::ProfileType::further_part).
+    has_gc_profile: bool,
 }
 
 const CONTINUOUS: Timing =
@@ -156,11 +170,12 @@ pub const SENDERS: &[Sender] = &[
         name: "Go SDK: goroutines",
         labels: &[
             &[(SCOPE, "com.grafana.pyroscope/go"), (names::PERIOD_TYPE, "goroutine")],
-            &[(names::SPY, "gospy"), (SCOPE, ""), ("instance", ""), (names::PERIOD_TYPE, "goroutine")],
+            &[(names::SPY, GO_SPY), (SCOPE, ""), ("instance", ""), (names::PERIOD_TYPE, "goroutine")],
         ],
         timing: Timing { time: Time::End, ..CONTINUOUS },
         marks: &[],
         types: "The profile has the name `goroutines`, and from version 1.5 on `goroutine`.",
+        ..OTHERS
     },
     Sender {
         name: "Go SDK: CPU",
@@ -168,16 +183,18 @@ pub const SENDERS: &[Sender] = &[
         timing: CONTINUOUS,
         marks: &[],
         types: "`cpu` is CPU time. `samples` counts the same.",
+        ..OTHERS
     },
     Sender {
         name: "Go SDK: memory, mutex, block",
         labels: &[
             &[(SCOPE, "com.grafana.pyroscope/godeltaprof")],
-            &[(names::SPY, "gospy"), (SCOPE, ""), ("instance", ""), (names::PERIOD_TYPE, "space")],
+            &[(names::SPY, GO_SPY), (SCOPE, ""), ("instance", ""), (names::PERIOD_TYPE, "space")],
         ],
         timing: Timing { time: Time::End, ..CONTINUOUS },
         marks: &[],
         types: "Go scales sampled allocations up. The live heap is that of the last garbage collection.",
+        ..OTHERS
     },
     Sender {
         name: "Node.js SDK: wall",
@@ -185,6 +202,7 @@ pub const SENDERS: &[Sender] = &[
         timing: Timing { time: Time::End, ..CONTINUOUS },
         marks: &[(&CPU_TIME, Mark::OTHER_THREADS)],
         types: "`wall:cpu` is the CPU time of the whole process, and needs `collectCpuTime`. `wall:wall` lacks idle time.",
+        ..OTHERS
     },
     Sender {
         name: "Node.js SDK: heap",
@@ -192,6 +210,7 @@ pub const SENDERS: &[Sender] = &[
         timing: Timing { time: Time::End, ..CONTINUOUS },
         marks: &[(&BYTES_IN_USE, Mark::SAMPLED_HEAP), (&OBJECTS_IN_USE, Mark::SAMPLED_HEAP)],
         types: "Buffers are one frame without stacks, `(external)`.",
+        ..OTHERS
     },
     Sender {
         name: "Python SDK",
@@ -200,6 +219,7 @@ pub const SENDERS: &[Sender] = &[
         marks: PYTHON_MARKS,
         types: "`cpu` is the time of threads that hold the GIL, or with `gil_only=False` of all running threads, also while \
                 they wait for a core. With `oncpu=False` it is wall time under the same name, so sleeping threads cost cores.",
+        ..OTHERS
     },
     Sender {
         name: "Rust and Ruby SDKs",
@@ -207,14 +227,21 @@ pub const SENDERS: &[Sender] = &[
         timing: SILENT_WHEN_IDLE,
         marks: &[],
         types: "`cpu` is CPU time.",
+        ..OTHERS
     },
     Sender {
         name: ".NET SDK",
-        labels: DOTNET_LABELS,
+        labels: &[
+            &[(SCOPE, "com.grafana.pyroscope/dotnet")],
+            &[("spy_name", "dotnetspy")],
+            &[(names::SPY, "dotnetspy")],
+        ],
         timing: SILENT_WHEN_IDLE,
         marks: &[],
         types: "`process_cpu:cpu` lacks the threads of the garbage collector, which are in `gc:cpu`. The short type `cpu` and \
                 the search for regressions add both. On .NET 10, `alloc_samples` is scaled up to objects.",
+        warms_up_slowly: true,
+        has_gc_profile: true,
     },
     Sender {
         name: "Datadog: Go",
@@ -222,14 +249,17 @@ pub const SENDERS: &[Sender] = &[
         timing: SILENT_WHEN_IDLE,
         marks: &[],
         types: "The types of the Go SDK, without `samples`. It does not upload the last part of a minute when the program exits.",
+        ..OTHERS
     },
     Sender {
         name: "Datadog: Java",
-        labels: DATADOG_JAVA_LABELS,
+        labels: &[&[(SCOPE, "com.datadoghq/java")]],
         timing: SILENT_WHEN_IDLE,
         marks: &[],
         types: "`cpu` is CPU time. `wall` has only the threads within a span. `inuse_space` is the heap that has survived a \
                 garbage collection, and includes dead objects until the next one finds them.",
+        warms_up_slowly: true,
+        ..OTHERS
     },
     Sender {
         name: "Datadog: Node.js",
@@ -242,6 +272,7 @@ pub const SENDERS: &[Sender] = &[
         ],
         types: "`cpu` includes the threads of the runtime. `wall` lacks idle time. Buffers are one frame without stacks, \
                 `(external)`.",
+        ..OTHERS
     },
     Sender {
         name: "Datadog: Python",
@@ -254,6 +285,7 @@ pub const SENDERS: &[Sender] = &[
             (&OBJECTS_IN_USE, Mark::SAMPLED_HEAP),
         ],
         types: "`cpu` is CPU time. `wall` includes idle threads.",
+        ..OTHERS
     },
     Sender {
         name: "flamectl record: wall",
@@ -261,21 +293,24 @@ pub const SENDERS: &[Sender] = &[
         timing: CONTINUOUS,
         marks: &[],
         types: "`wall` is the time of each thread, running or waiting. Idle threads count, too.",
+        ..OTHERS
     },
     Sender {
         name: "flamectl record: Python",
-        labels: &[&[RECORDER_LABEL, (names::SPY, "pyspy")]],
+        labels: &[&[RECORDER_LABEL, (names::SPY, PYTHON_SPY)]],
         timing: SILENT_WHEN_IDLE,
         marks: &[],
         types: "`cpu` is the CPU time that the kernel has counted.",
+        ..OTHERS
     },
     Sender {
         name: "py-spy",
-        labels: &[&[(names::SPY, "pyspy")]],
+        labels: &[&[(names::SPY, PYTHON_SPY)]],
         timing: SILENT_WHEN_IDLE,
         marks: PYTHON_MARKS,
         types: "`cpu` is the time of threads that look active, also while they wait for a core. Without `--nonblocking`, \
                 py-spy stops the program for each sample. With `--idle` it is wall time under the same name.",
+        ..OTHERS
     },
     Sender {
         name: "Java agent",
@@ -283,14 +318,18 @@ pub const SENDERS: &[Sender] = &[
         timing: Timing { may_pause: true, ..CONTINUOUS },
         marks: JAVA_MARKS,
         types: "Those of the next row. It pauses with `PYROSCOPE_SAMPLING_DURATION`.",
+        warms_up_slowly: true,
+        ..OTHERS
     },
     Sender {
         name: "Other Java profilers",
-        labels: &[&[(names::SPY, "javaspy")], &[(SCOPE, "com.grafana.alloy/pyroscope.java")]],
+        labels: &[&[(names::SPY, JAVA_SPY)], &[(SCOPE, "com.grafana.alloy/pyroscope.java")]],
         timing: CONTINUOUS,
         marks: JAVA_MARKS,
         types: "`cpu` is CPU time. Allocations inside and outside of thread-local buffers add up. \
                 `alloc_sample_objects` counts samples, not objects.",
+        warms_up_slowly: true,
+        ..OTHERS
     },
     Sender {
         name: "OpenTelemetry and its eBPF profiler",
@@ -298,6 +337,7 @@ pub const SENDERS: &[Sender] = &[
         timing: SILENT_WHEN_IDLE,
         marks: &[(&OFF_CPU_TIME, Mark::SAMPLED_WAITS)],
         types: "`cpu` is CPU time, including the kernel's. At 20 Hz, one sample is 50 ms.",
+        ..OTHERS
     },
     Sender {
         name: "Alloy's eBPF profiler",
@@ -305,6 +345,7 @@ pub const SENDERS: &[Sender] = &[
         timing: Timing { time: Time::EndWithoutDuration, ..SILENT_WHEN_IDLE },
         marks: &[(&OFF_CPU_TIME, Mark::SAMPLED_WAITS)],
         types: "Those of the previous row. Its profiles have no duration, and last from one report to the next.",
+        ..OTHERS
     },
     Sender {
         name: "Alloy's scrapes: memory, mutex, block",
@@ -315,6 +356,7 @@ pub const SENDERS: &[Sender] = &[
         timing: Timing { time: Time::End, ..CONTINUOUS },
         marks: &[],
         types: "Those of the next row.",
+        ..OTHERS
     },
     Sender {
         name: "Other scrapes: memory, mutex, block",
@@ -326,6 +368,7 @@ pub const SENDERS: &[Sender] = &[
         marks: &[],
         types: "The types of the Go SDK. Differences of counters miss nothing. Allocations appear at the next garbage \
                 collection, so the scrapes before it have none.",
+        ..OTHERS
     },
     Sender {
         name: "Scrapes of Alloy or Grafana Agent",
@@ -333,12 +376,144 @@ pub const SENDERS: &[Sender] = &[
         timing: Timing { pauses: true, time: Time::EndWithoutDuration, ..CONTINUOUS },
         marks: &[],
         types: "`cpu` is the CPU time in a part of each interval, 14 s by default.",
+        ..OTHERS
     },
 ];
 
-const OTHERS: Sender = Sender { name: "all others", labels: &[], timing: CONTINUOUS, marks: &[], types: "" };
+const OTHERS: Sender = Sender {
+    name: "all others",
+    labels: &[],
+    timing: CONTINUOUS,
+    marks: &[],
+    types: "",
+    warms_up_slowly: false,
+    has_gc_profile: false,
+};
 
-pub(crate) fn scope_of(labels: &impl LabelLookup) -> &str {
+/// A row of [`FAMILIES`].
+pub struct Family {
+    pub kind: ProfilerKind,
+    condition: Condition,
+    /// It sees processes that were not set up for it, and so usually also those of another profiler.
+    pub(crate) is_external: bool,
+    /// The label `instance` has another value after each restart of a process.
+    instance_is_process: bool,
+    /// It sends counts of requests with its profiles, so a time with profiles and without counts had no requests.
+    pub counts_requests: bool,
+}
+
+enum Condition {
+    Scope(&'static str),
+    ScopePrefix(&'static str),
+    HasLabel(&'static str),
+    Always,
+}
+
+/// The first family that matches applies.
+pub const FAMILIES: &[Family] = &[
+    Family {
+        kind: ProfilerKind::AlloyEbpf,
+        condition: Condition::Scope(ALLOY_EBPF),
+        is_external: true,
+        ..OTHER_FAMILY
+    },
+    Family {
+        kind: ProfilerKind::Recorder,
+        condition: Condition::Scope(RECORDER_LABEL.1),
+        is_external: true,
+        ..OTHER_FAMILY
+    },
+    Family { kind: ProfilerKind::Sdk, condition: Condition::ScopePrefix("com.grafana.pyroscope/"), ..OTHER_FAMILY },
+    Family { kind: ProfilerKind::Alloy, condition: Condition::ScopePrefix("com.grafana.alloy/"), ..OTHER_FAMILY },
+    Family {
+        kind: ProfilerKind::Datadog,
+        condition: Condition::ScopePrefix(DATADOG_SCOPE_PREFIX),
+        instance_is_process: true,
+        counts_requests: true,
+        ..OTHER_FAMILY
+    },
+    Family {
+        kind: ProfilerKind::OpenTelemetry,
+        condition: Condition::HasLabel(names::OTEL),
+        is_external: true,
+        ..OTHER_FAMILY
+    },
+];
+
+const OTHER_FAMILY: Family = Family {
+    kind: ProfilerKind::Other,
+    condition: Condition::Always,
+    is_external: false,
+    instance_is_process: false,
+    counts_requests: false,
+};
+
+/// A row of [`SPY_NAMES`].
+pub struct SpyName {
+    /// The value of the label [`names::SPY`], and of the parameter `spyName` of `/ingest`.
+    name: &'static str,
+    /// Whether it profiles Go. `None` if the name does not tell.
+    pub is_go: Option<bool>,
+    /// The repairs of its pprof files.
+    pub repairs: Spy,
+    /// It copies all tags of a host or a container into labels, so it can exceed the limit of labels without a user's doing.
+    pub copies_labels: bool,
+}
+
+pub const SPY_NAMES: &[SpyName] = &[
+    SpyName { name: GO_SPY, is_go: Some(true), ..OTHER_SPY },
+    SpyName { name: JAVA_SPY, ..NOT_GO },
+    SpyName { name: "grafana-agent.java", ..NOT_GO },
+    SpyName { name: "nodespy", ..NOT_GO },
+    SpyName { name: "phpspy", ..NOT_GO },
+    SpyName { name: "pyroscope-rs", ..NOT_GO },
+    SpyName { name: "dotnetspy", repairs: Spy::Dotnet, ..NOT_GO },
+    SpyName { name: PYTHON_SPY, repairs: Spy::Pyspy, ..NOT_GO },
+    SpyName { name: "rbspy", repairs: Spy::Rbspy, ..NOT_GO },
+    SpyName { name: "scripting", repairs: Spy::Scripting, ..OTHER_SPY },
+    SpyName { name: DATADOG_SPY, copies_labels: true, ..OTHER_SPY },
+];
+
+const OTHER_SPY: SpyName = SpyName { name: "", is_go: None, repairs: Spy::Other, copies_labels: false };
+const NOT_GO: SpyName = SpyName { is_go: Some(false), ..OTHER_SPY };
+
+/// The client type, which selects the repairs of a pprof file. The WAL stores its number.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[repr(u8)]
+pub enum Spy {
+    #[default]
+    Other = 0,
+    Pyspy = 1,
+    Rbspy = 2,
+    /// Other interpreters whose function names are only unique together with the file name.
+    Scripting = 3,
+    Dotnet = 4,
+}
+
+impl Spy {
+    /// Returns the client type with this number, which processes send to each other.
+    pub fn from_number(number: u32) -> Option<Spy> {
+        let all = [Spy::Other, Spy::Pyspy, Spy::Rbspy, Spy::Scripting, Spy::Dotnet];
+        all.into_iter().find(|spy| *spy as u32 == number)
+    }
+}
+
+pub fn spy_named(name: &str) -> &'static SpyName {
+    SPY_NAMES.iter().find(|spy| spy.name == name).unwrap_or(&OTHER_SPY)
+}
+
+pub fn family_of(labels: &impl LabelLookup) -> &'static Family {
+    let scope = scope_of(labels);
+    let matches = |family: &&Family| match family.condition {
+        Condition::Scope(wanted) => scope == wanted,
+        Condition::ScopePrefix(prefix) => scope.starts_with(prefix),
+        Condition::HasLabel(name) => labels.get(name).is_some_and(|value| !value.is_empty()),
+        Condition::Always => true,
+    };
+    FAMILIES.iter().find(matches).unwrap_or(&OTHER_FAMILY)
+}
+
+fn scope_of(labels: &impl LabelLookup) -> &str {
     labels.get(SCOPE).or_else(|| labels.get(SANITISED_SCOPE)).unwrap_or_default()
 }
 
@@ -362,18 +537,17 @@ pub fn sender_of(labels: &impl LabelLookup) -> &'static Sender {
 /// Returns whether the sender of a series has the CPU time of its garbage collector in a
 /// [further part](crate::ProfileType::further_part).
 pub fn has_gc_profile(labels: &impl LabelLookup) -> bool {
-    sender_of(labels).labels == DOTNET_LABELS
+    sender_of(labels).has_gc_profile
 }
 
 /// Returns whether a series is of a JVM or of .NET. These compile their code for many minutes, and cost more meanwhile.
 pub fn warms_up_slowly(labels: &impl LabelLookup) -> bool {
-    let sender = sender_of(labels);
-    sender.marks == JAVA_MARKS || [DATADOG_JAVA_LABELS, DOTNET_LABELS].contains(&sender.labels)
+    sender_of(labels).warms_up_slowly
 }
 
 /// Returns the id of the process of a series, if its sender has another one after each restart.
 pub fn process_id(labels: &impl LabelLookup) -> Option<&str> {
-    labels.get("instance").filter(|_| scope_of(labels).starts_with(DATADOG_SCOPE_PREFIX))
+    if family_of(labels).instance_is_process { labels.get("instance") } else { None }
 }
 
 /// Finds the marks of series. It keeps the meaning of the last type, because finding one takes regular expressions.
@@ -438,80 +612,6 @@ fn parse_interval(text: &str) -> Option<i64> {
     if text == "0" { Some(0) } else { parse_duration(text)?.as_nanos().try_into().ok() }
 }
 
-/// Returns the page of the manual.
-pub fn reference() -> String {
-    let mut page = String::from(
-        "# Senders\n\n\
-         <!-- Generated by `cargo xtask references` from crates/base/model/src/senders.rs. -->\n\n\
-         [Rates and gauges](quantities.md) depend on how a sender's profiles relate to time. The labels of a series tell its\n\
-         sender, and the first row that matches applies.\n\n\
-         | sender | labels | pauses | a gap is | its time is | types | [caveats](#caveats) |\n|---|---|---|---|---|---|---|\n",
-    );
-    for sender in SENDERS.iter().chain([&OTHERS]) {
-        let Sender { name, labels, timing, marks, types } = sender;
-        let marks: Vec<String> = marks.iter().map(|(of, mark)| format!("{}: `{}`", of.title, mark.id)).collect();
-        let marks = marks.join(", ");
-        let labels: Vec<String> = labels.iter().map(|conditions| selector_text(conditions)).collect();
-        let pauses = if timing.pauses {
-            "yes"
-        } else if timing.may_pause {
-            "if its times show it"
-        } else {
-            "no"
-        };
-        let gap = if timing.is_silent_when_idle { "idle time" } else { "idle time or missing data" };
-        let time = match timing.time {
-            Time::Start => "the start",
-            Time::End => "the end",
-            Time::EndWithoutDuration => "the start if it has a duration, otherwise the end",
-        };
-        let _ = writeln!(page, "| {name} | {} | {pauses} | {gap} | {time} | {types} | {marks} |", labels.join(" or "));
-    }
-    let list = |labels: &[&str]| labels.iter().map(|name| format!("`{name}`")).collect::<Vec<_>>().join(", ");
-    let _ = write!(
-        page,
-        "\nThe rows for .NET, Ruby, Alloy and eBPF come from their sources and manuals; the others from [the real SDKs](clients.md).\n\
-         [A test](../../tests/senders/table.rs) checks each row against a recording.\n\n\
-         ## Say that a profiler pauses\n\n\
-         If you profile for 10 seconds of every minute, send the label `{INTERVAL_LABEL}=60s`. Each profile then stands for a minute,\n\
-         and a rate is [marked as an estimate](quantities.md#estimates). The interval can be up to an hour. With\n\
-         `{INTERVAL_LABEL}=0`, a profile stands only for its duration, whoever has sent it.\n\n\
-         If `from` and `until` of an upload show that its time is the start, although the table says the end, the server adds the label\n\
-         `{TIME_LABEL}={START}`.\n\n\
-         ## Threads and processes\n\n\
-         Series that differ only in these labels are threads of one instance: {}.\n\n\
-         Comparisons and regressions take the first of these labels that has several values as the name of an instance: {}.\n",
-        list(&THREAD_LABELS),
-        list(&PROCESS_LABELS),
-    );
-    let _ = write!(
-        page,
-        "\n## Files\n\n\
-         If the server has to guess, or a file shows that it is inexact, the series gets a word in the label `{ASSUMED_LABEL}`.\n\n\
-         | word | [caveat](#caveats) |\n|---|---|\n",
-    );
-    for (word, mark) in ASSUMPTIONS {
-        let _ = writeln!(page, "| `{word}` | {} |", mark.title);
-    }
-    page.push_str(
-        "\n## Caveats\n\n\
-         An answer has a caveat if it applies to any of its profiles. A caveat changes no value, and fails no query or gate.\n\n\
-         | id | title | meaning |\n|---|---|---|\n",
-    );
-    for Mark { id, title, text, .. } in Mark::ALL {
-        let _ = writeln!(page, "| `{id}` | {title} | {text} |");
-    }
-    page
-}
-
-fn selector_text(conditions: &[(&str, &str)]) -> String {
-    let text = |(name, value): &(&str, &str)| match *value {
-        ANY => format!("{name}!=\"\""),
-        value => format!("{name}=\"{value}\""),
-    };
-    format!("`{}`", conditions.iter().map(text).collect::<Vec<_>>().join(", "))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -560,6 +660,29 @@ mod tests {
                 assert!(MARK_LABELS.contains(&name), "{name}");
             }
         }
+    }
+
+    #[test]
+    fn a_family_is_known_by_its_scope_before_its_protocol() {
+        let otel = (names::OTEL, "true");
+        for (scope, kind) in [
+            (ALLOY_EBPF, ProfilerKind::AlloyEbpf),
+            (ALLOY_SCRAPE, ProfilerKind::Alloy),
+            ("com.grafana.pyroscope/nodejs", ProfilerKind::Sdk),
+            ("com.datadoghq/ruby", ProfilerKind::Datadog),
+            ("flamectl/record", ProfilerKind::Recorder),
+            ("go.opentelemetry.io/ebpf-profiler", ProfilerKind::OpenTelemetry),
+        ] {
+            assert_eq!(family_of(&Labels::from_pairs([(SANITISED_SCOPE, scope), otel])).kind, kind);
+        }
+        assert_eq!(family_of(&Labels::from_pairs([(names::SPY, GO_SPY)])).kind, ProfilerKind::Other);
+    }
+
+    #[test]
+    fn only_an_instance_of_datadog_is_one_process() {
+        let labels = |scope| Labels::from_pairs([(SCOPE, scope), ("instance", "a1")]);
+        assert_eq!(process_id(&labels("com.datadoghq/ruby")), Some("a1"));
+        assert_eq!(process_id(&labels(ALLOY_SCRAPE)), None);
     }
 
     #[test]

@@ -8,7 +8,7 @@ use std::collections::HashMap;
 use bytes::Bytes;
 use flamestore_model::Fault;
 use flamestore_model::labels::names;
-use flamestore_model::senders::SCOPE;
+use flamestore_model::senders::{SCOPE, spy_named};
 use flamestore_pprof::encode::encode_profile;
 use flamestore_pprof::{Profile, Spy};
 use serde::Deserialize;
@@ -132,12 +132,8 @@ fn has_sender(upload: &Upload<'_>) -> bool {
 
 fn spy(name: &str, configs: Option<&TypeConfigs>) -> Spy {
     match name {
-        "pyspy" => Spy::Pyspy,
-        "rbspy" => Spy::Rbspy,
-        "scripting" => Spy::Scripting,
-        "dotnetspy" => Spy::Dotnet,
         "" | "unknown" if configs.is_some_and(|c| c.contains_key("inuse-space")) => Spy::Dotnet,
-        _ => Spy::Other,
+        _ => spy_named(name).repairs,
     }
 }
 

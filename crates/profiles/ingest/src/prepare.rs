@@ -9,6 +9,7 @@ use flamestore_formats::{Arrival, DecodeLimits};
 use flamestore_limits::{HumanDuration, Limits};
 use flamestore_memory::{DecodeReservation, ReadAttempt, RequestBudget, UploadSize};
 use flamestore_model::labels::names;
+use flamestore_model::senders::spy_named;
 use flamestore_model::{Discard, Fault, FaultId};
 use flamestore_pprof::{
     Dropped, FitLimits, NormalizeOptions, Normalized, Profile, ProfileLimits, Repairs, Spy, check, declared_bytes,
@@ -25,9 +26,6 @@ use crate::split::{Rules, SplitOutcome};
 use crate::upload::{Upload, UploadLabels};
 use crate::{annotations, empty, split, stripped};
 
-/// Values of the label `pyroscope_spy` of profilers for other languages than Go.
-const OTHER_SPIES: [&str; 8] =
-    ["dotnetspy", "grafana-agent.java", "javaspy", "nodespy", "phpspy", "pyroscope-rs", "pyspy", "rbspy"];
 /// Memory for normalising a profile, as a multiple of the memory of the decoded profile.
 const NORMALIZED: usize = 2;
 /// Further memory for each sample of an oversized profile, which can have a set of labels of its own.
@@ -360,10 +358,8 @@ fn held_bytes(part: &PushedProfile) -> usize {
 /// they would damage profiles of other languages. If the client does not declare its type, names of files and functions
 /// decide.
 fn is_go(profile: &Profile, labels: &SeriesLabels) -> bool {
-    match labels.get(names::SPY) {
-        Some("gospy") => return true,
-        Some(spy) if OTHER_SPIES.contains(&spy) => return false,
-        _ => {}
+    if let Some(is_go) = labels.get(names::SPY).and_then(|name| spy_named(name).is_go) {
+        return is_go;
     }
     profile
         .functions

@@ -7,14 +7,15 @@ use std::sync::Arc;
 use flamestore_limits::Limits;
 use flamestore_model::kubernetes::{CONTAINER_LABELS, NAMESPACE_LABELS, POD_LABELS, WORKLOAD_LABEL};
 use flamestore_model::labels::names;
-use flamestore_model::senders::{ASSUMED_LABEL, DATADOG_SPY, INTERVAL_LABEL, PROCESS_LABELS, THREAD_LABELS};
+use flamestore_model::senders::{
+    ASSUMED_LABEL, INTERVAL_LABEL, PROCESS_LABELS, SANITISED_SCOPE, SCOPE, THREAD_LABELS, spy_named,
+};
 use flamestore_model::{Label, LabelsBuilder};
 
 use crate::labels::SeriesLabels;
 
 /// These tell the sender, the process or the source code.
-const NEEDED: [&str; 7] =
-    ["job", names::SPY, INTERVAL_LABEL, "otel.scope.name", "otel_scope_name", "process.pid", "process_pid"];
+const NEEDED: [&str; 7] = ["job", names::SPY, INTERVAL_LABEL, SCOPE, SANITISED_SCOPE, "process.pid", "process_pid"];
 const NEEDED_PREFIXES: [&str; 2] = ["__", "service_"];
 /// The ends of the names of labels that people do not filter by.
 const IDS: [&str; 4] = ["uid", "hash", "start_time", "generation"];
@@ -75,7 +76,8 @@ fn count_of_series(labels: &LabelsBuilder, series: &SeriesLabels) -> usize {
 /// Drops labels and returns their names: first ids, and then the last ones by name. Sample labels stay.
 pub(crate) fn drop_surplus(labels: &mut LabelsBuilder, series: &SeriesLabels, limits: &Limits) -> Vec<Arc<str>> {
     let max = usize::try_from(max_of_series(series, limits)).unwrap_or(usize::MAX);
-    let has_copied_labels = || is_of_pod(labels) || labels.get(names::SPY) == Some(DATADOG_SPY);
+    let has_copied_labels =
+        || is_of_pod(labels) || labels.get(names::SPY).is_some_and(|name| spy_named(name).copies_labels);
     if max == 0 || labels.len() <= max || !has_copied_labels() {
         return Vec::new();
     }

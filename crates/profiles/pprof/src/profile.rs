@@ -5,6 +5,8 @@
 
 use std::fmt;
 
+pub use flamestore_model::senders::Spy;
+
 /// A string: a range of [`Profile::text`] that is valid UTF-8. `len == 0` is the empty string.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
 pub struct StrRef {
@@ -261,25 +263,4 @@ pub struct NormalizeOptions {
     pub go: bool,
     /// The client type, which selects repairs of its known mistakes.
     pub spy: Spy,
-}
-
-/// The client type, from the parameter `spyName` of `/ingest`. It selects the repairs.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-#[repr(u8)]
-pub enum Spy {
-    #[default]
-    Other = 0,
-    Pyspy = 1,
-    Rbspy = 2,
-    /// Other interpreters whose function names are only unique together with the file name.
-    Scripting = 3,
-    Dotnet = 4,
-}
-
-impl Spy {
-    /// Returns the client type with this number, which processes send to each other.
-    pub fn from_number(number: u32) -> Option<Spy> {
-        let all = [Spy::Other, Spy::Pyspy, Spy::Rbspy, Spy::Scripting, Spy::Dotnet];
-        all.into_iter().find(|spy| *spy as u32 == number)
-    }
 }

@@ -6,7 +6,7 @@ use std::sync::mpsc::Sender;
 use std::time::Duration;
 
 use flamestore_model::labels::names;
-use flamestore_model::senders::RECORDER_LABEL;
+use flamestore_model::senders::{JAVA_SPY, PYTHON_SPY, RECORDER_LABEL};
 
 use crate::jvm::{self, FlightRecorder, Jvm, ThreadDumps};
 use crate::perf::Perf;
@@ -245,8 +245,8 @@ impl Session {
     fn spy(&self) -> &'static str {
         match self.runtime {
             Runtime::Native | Runtime::Node | Runtime::Dotnet => "perf",
-            Runtime::Python => "pyspy",
-            Runtime::Jvm => "javaspy",
+            Runtime::Python => PYTHON_SPY,
+            Runtime::Jvm => JAVA_SPY,
         }
     }
 

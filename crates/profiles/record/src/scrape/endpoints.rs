@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use flamestore_model::Labels;
 use flamestore_model::labels::names;
-use flamestore_model::senders::{INTERVAL_LABEL, Timing};
+use flamestore_model::senders::{GO_SPY, INTERVAL_LABEL, Timing};
 use http::Uri;
 
 use crate::target::{ProfileKind, RequestQuery, Target, address};
@@ -50,7 +50,7 @@ impl ScrapeTarget {
             (ProfileKind::Mutex, "mutex", Some("runtime.SetMutexProfileFraction")),
             (ProfileKind::Block, "block", Some("runtime.SetBlockProfileRate")),
         ];
-        let found = [("host", url.host().unwrap_or_default()), ("instance", address(url)), (names::SPY, "gospy")];
+        let found = [("host", url.host().unwrap_or_default()), ("instance", address(url)), (names::SPY, GO_SPY)];
         ScrapeTarget {
             labels: target.labels_with(&found).map(|(name, value)| (name.to_owned(), value.to_owned())).collect(),
             endpoints: all.into_iter().filter(|(kind, ..)| target.wants(*kind)).map(endpoint).collect(),
