@@ -1,6 +1,9 @@
 //! Finds the function whose allocations explain more garbage collection.
+//!
+//! A finding about the collector names no own code. So the allocated bytes of its two sides are compared, and their
+//! largest cause is named if it is large enough.
 
-use flamestore_compare::{Located, Sides};
+use flamestore_compare::{CauseStacks, Located, Side};
 
 use crate::cause_site::Site;
 use crate::explain::{OwnCodeUse, explain, locate};
@@ -9,7 +12,8 @@ use crate::fleet::Fleet;
 use crate::history::{History, ValueMeaning};
 use crate::reader::Reader;
 
-/// A function explains the collections if the allocations grew by this part of their relative growth.
+/// A function must add this part of the relative growth of the collections to the allocations. If the collector needs
+/// 40 % more, it must add 10 %. It never needs more than 25 %.
 const MIN_EXPLAINED: f64 = 0.25;
 
 #[derive(Debug, Clone, PartialEq)]
@@ -28,24 +32,23 @@ pub async fn allocator<H: History>(
     max_bytes: usize,
 ) -> Result<Option<Allocator>, H::Error> {
     let mut reader = Reader::new(history, measure, max_bytes);
-    let sides = [&collections.scopes.before, &collections.scopes.after];
-    let (Sides { before: left, after: right }, _) = reader.sides(sides).await?;
-    let mut profiled = [left.total() as f64, right.total() as f64];
-    for (profiled, scope) in profiled.iter_mut().zip(sides) {
+    let trees = reader.sides(collections.scopes.as_ref()).await?.trees;
+    let trees = trees.as_ref();
+    let totals = trees.map(|tree| tree.total() as f64);
+    let mut profiled = totals;
+    for side in [Side::Left, Side::Right] {
+        let scope = &collections.scopes[side];
         let Some(fleet) = Fleet::read(history, scope).await? else { return Ok(None) };
-        *profiled /= fleet.load(&fleet.whole, scope.from_ms, scope.until_ms).per_instance().max(1e-9);
+        profiled[side] /= fleet.load_of_all(scope).per_instance().max(1e-9);
     }
-    let trees = Sides { before: &left, after: &right };
-    let explanation = explain(&reader, trees, profiled.into(), OwnCodeUse::Ignored);
-    let changes = explanation
-        .causes
-        .iter()
-        .map(|cause| (cause, (cause.values.after / explanation.scale - cause.values.before) / left.total() as f64));
-    let needed = MIN_EXPLAINED * (collections.change / collections.shares.before.share).min(1.0);
-    let largest = changes.max_by(|a, b| a.1.total_cmp(&b.1)).filter(|(_, change)| *change >= needed);
-    let Some((cause, change)) = largest else { return Ok(None) };
+    let explanation = explain(&reader, trees, profiled, OwnCodeUse::Ignored);
+    let change_of =
+        |cause: &CauseStacks| (cause.values.after / explanation.scale - cause.values.before) / totals.before;
+    let min_change = MIN_EXPLAINED * (collections.change / collections.shares.before.share).min(1.0);
+    let largest = explanation.causes.iter().max_by(|a, b| change_of(a).total_cmp(&change_of(b)));
+    let Some(cause) = largest.filter(|cause| change_of(cause) >= min_change) else { return Ok(None) };
     let Located { inner, site, .. } =
         locate(trees, std::slice::from_ref(&cause.names), explanation.scale, reader.max_bytes).remove(0);
     let function = inner.as_ref().unwrap_or(&cause.names.after).to_string();
-    Ok(Some(Allocator { caller: Site::of(trees, &function, site).caller, function, change }))
+    Ok(Some(Allocator { caller: Site::of(trees, &function, site).caller, function, change: change_of(cause) }))
 }

@@ -1,8 +1,16 @@
-//! Finds the places in a program whose amount has multiplied.
+//! Finds the [places](crate::places) in a program whose amount has multiplied.
 //!
-//! Each stack has one [place](crate::places). Threads that stay idle keep their amounts, so they drop out.
-//! [`locks`], [`episodes`] and [`creep`] find the times of the rises. [`findings`] reads both sides of each, in which [`locks`],
-//! [`waiting`] or [`shares`] finds the places that have risen.
+//! A contrast looks for a change of some percent among much other work. But one lock can be a whole profile, and a call
+//! that goes from 20 to 200 ms hides among idle threads. So these searches ask for a large factor, in two stages:
+//!
+//! | what | finds the time of each [`Rise`] | finds its places |
+//! |---|---|---|
+//! | waiting for locks | [`locks`] | [`locks`] |
+//! | other waiting | [`episodes`] | [`waiting`] |
+//! | a short episode of a share | [`episodes`] | [`shares`] |
+//! | a share that grows over days | [`creep`] | [`shares`] |
+//!
+//! [`findings`] reads both sides of each rise, and calls the second stage.
 
 mod callers;
 pub(crate) mod creep;
@@ -25,16 +33,17 @@ use crate::fleet::{Fleet, VersionSpan};
 use crate::function_shares::{FunctionShares, Key};
 use crate::history::{History, HistoryScope, ValueMeaning};
 use crate::places::{AmountsByPlace, Neighbour};
-use crate::reader::Reader;
+use crate::reader::{Reader, SideProfiles};
 use crate::statistics::{MAX_PART_OF_RISE, Share};
 use crate::timeline::Timeline;
 
 /// A place waits this many times as long as before. Twice the traffic gives four times the collisions at a lock, and
 /// must be no finding.
 const MIN_WAIT_FACTOR: f64 = 5.0;
-/// Amounts vary with the load, so a rise of one and its end must last this long. A baseline needs half of it.
+/// A rise and its end must last this long, so a stall of four minutes is no finding. A baseline needs half of it.
 pub(crate) const LASTING_MS: i64 = 8 * MINUTE_MS;
-/// An amount has risen if it has grown by this factor. A total or a cell has more than the place that may be the cause.
+/// The factor by which a total or a cell must grow to be examined. A place with an eighth of a total raises it by half
+/// if it waits five times as long.
 const MIN_RISE_FACTOR: f64 = 1.5;
 
 /// Two times between which some places may have risen.
@@ -42,11 +51,12 @@ pub(crate) struct Rise<'a> {
     span: &'a VersionSpan,
     /// The span before it, if the rise began with a deploy.
     replaced: Option<&'a VersionSpan>,
+    /// The sides that are compared.
     before: HistoryScope,
     after: HistoryScope,
     since_ms: i64,
     ended_ms: Option<i64>,
-    demand: Demand,
+    min_rise: MinRise,
 }
 
 impl Rise<'_> {
@@ -57,12 +67,12 @@ impl Rise<'_> {
 
 /// The least rise of a place: of its waiting in an instance, or of its share if that is the method.
 #[derive(Debug, Clone, Copy)]
-struct Demand {
+struct MinRise {
     factor: f64,
     added: f64,
 }
 
-impl Demand {
+impl MinRise {
     fn is_met(self, Sides { before, after }: Sides<f64>) -> bool {
         after >= self.factor * before && after - before >= self.added
     }
@@ -80,12 +90,13 @@ pub(crate) struct RiseSides<'a> {
     affected: f64,
 }
 
-/// A place that meets the demand of a rise.
+/// A place that has risen enough.
 pub(crate) struct RisenPlace {
     function: String,
     neighbour: Neighbour,
-    /// The additional amount of an instance, and the amount that the instance would have without that.
+    /// The additional amount of an instance.
     added: f64,
+    /// The whole amount that the instance would have without that.
     baseline: f64,
     measured: Option<MeasuredChange>,
     evidence: Evidence,
@@ -141,7 +152,7 @@ async fn read_sides<'a, H: History>(
     fleet: &Fleet,
     rise: &'a Rise<'a>,
 ) -> Result<RiseSides<'a>, H::Error> {
-    let (trees, shares) = reader.sides([&rise.before, &rise.after]).await?;
+    let SideProfiles { trees, shares } = reader.sides(Sides { before: &rise.before, after: &rise.after }).await?;
     let total = |span, scope: &HistoryScope| fleet.load(span, scope.from_ms, scope.until_ms).per_instance();
     let before = total(rise.replaced.unwrap_or(rise.span), &rise.before);
     let after = total(rise.span, &rise.after);
@@ -170,15 +181,11 @@ fn finding(fleet: &Fleet, sides: &RiseSides<'_>, place: RisenPlace) -> Finding {
         ended_ms: rise.ended_ms,
         change: place.added / place.baseline.max(1.0),
         measured: place.measured,
-        file: None,
-        call_file: None,
         cost: place.added * sides.affected,
         instances: InstanceCount { affected: sides.affected as u32, total: total as u32 },
-        requests: None,
-        has_grown_as_whole: false,
-        effects: Vec::new(),
         scopes: Sides { before: rise.before.clone(), after: rise.after.clone() },
         evidence: place.evidence,
+        ..Finding::default()
     }
 }
 
@@ -187,30 +194,31 @@ fn end_of_rise(timeline: &Timeline, levels: Sides<f64>) -> Option<i64> {
     timeline.falls(levels, MAX_PART_OF_RISE, LASTING_MS).next().map(|at| timeline.points[at].from_ms)
 }
 
-/// Returns the places that have gained the demanded amount, each with its amounts.
-fn gainers(places: &Sides<AmountsByPlace>, demand: Demand) -> impl Iterator<Item = (&str, Sides<f64>)> {
+/// Returns the places that have gained the least amount, whatever their factor is, each with its amounts.
+fn places_with_gain(places: &Sides<AmountsByPlace>, min_rise: MinRise) -> impl Iterator<Item = (&str, Sides<f64>)> {
     let all = places.after.functions().map(|function| (function, places.as_ref().map(|side| side.amount(function))));
-    all.filter(move |(_, amounts)| amounts.after - amounts.before >= demand.added)
+    all.filter(move |(_, amounts)| amounts.after - amounts.before >= min_rise.added)
 }
 
-/// Returns the neighbour of a place if the place or that call meets the demand of a rise, and if the rise is not harmless.
+/// Returns the neighbour of a place if the place or that call has risen enough, and if the rise is not harmless.
 fn neighbour_if_risen(places: &Sides<AmountsByPlace>, function: &str, rise: &Rise<'_>) -> Option<Neighbour> {
     let neighbour = places.after.neighbour(function, &places.before);
     let of_place = places.as_ref().map(|side| side.amount(function));
     // One call can multiply in a place that has much other work.
     let of_call = places.as_ref().map(|side| side.part(function, &neighbour));
-    let has_risen = rise.demand.is_met(of_place) || rise.demand.is_met(of_call);
+    let has_risen = rise.min_rise.is_met(of_place) || rise.min_rise.is_met(of_call);
     let is_harmless = || is_background(&places.after, function) || is_renamed(places, function, rise.is_deploy());
     (has_risen && !is_harmless()).then_some(neighbour)
 }
 
-/// The threads of libraries follow the requests, such as one for each open connection.
+/// In a program with own code, a place without any is a thread of a library. These follow the requests, such as one for
+/// each open connection.
 fn is_background(all: &AmountsByPlace, function: &str) -> bool {
     all.has_own_code() && !all.is_own_code(function)
 }
 
-/// Returns whether a place is new, and one with about its amount is gone. That also happens if all handlers hang in the new
-/// place, so without a known deploy, both must call the same library function.
+/// Returns whether a place is new, and one with about its amount is gone. That also happens if all handlers hang in the
+/// new place, so without a known deploy, both must call the same library function.
 fn is_renamed(places: &Sides<AmountsByPlace>, function: &str, is_deploy: bool) -> bool {
     let Sides { before: old, after: new } = places;
     let nothing = AmountsByPlace::default();

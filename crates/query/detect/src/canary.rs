@@ -1,4 +1,15 @@
 //! Finds a version that is slower in all functions than the one that runs beside it. Shares do not show that.
+//!
+//! Instances behind one load balancer have the same load, so their whole costs can be compared. It is a finding if:
+//!
+//! - the versions have run side by side for some minutes, and the old one still gets traffic in two or more instances;
+//! - a new instance costs [`MIN_CHANGE`] more in each third of that time, beyond what the suspects of its deploy
+//!   explain;
+//! - that clearly exceeds the differences between the old instances.
+//!
+//! So a canary with 1.3 cores beside two pods with 1.0 is a finding, and beside pods with 0.8 and 1.2 it is none.
+
+use std::sync::Arc;
 
 use flamestore_compare::Sides;
 use flamestore_model::time::HOUR_MS;
@@ -8,83 +19,128 @@ use crate::ShareEstimate;
 use crate::amounts::LASTING_MS;
 use crate::deploys::{Deploy, MIN_AGE_MS};
 use crate::finding::{Evidence, Finding};
-use crate::fleet::Fleet;
+use crate::fleet::{Fleet, Load};
+use crate::function_shares::FunctionShares;
 use crate::history::{History, HistoryScope};
 use crate::reader::Reader;
 use crate::statistics::CLEAR_SCORE;
 
 /// A version that is slower in all functions must cost this much more. Machines and processes of equal code differ by
-/// less, so a canary that needs 10 % more may only run on an older node.
+/// less, so a canary that needs a sixth more may only run on an older node.
 pub const MIN_CHANGE: f64 = 0.2;
-/// The relative deviation between instances that is assumed even if none is measured.
+/// The relative deviation between instances that is assumed even if none is measured. Two old pods can cost the same by
+/// chance.
 const MIN_DEVIATION: f64 = 0.03;
+/// Maximum number of the instances of a version that are read.
 const MAX_INSTANCES: usize = 10;
-/// Old instances with less than this part of an even share of their former work are on standby.
+/// Old instances with less than this part of an even share of the work are on standby, as after a blue-green deploy.
 const MIN_TRAFFIC: f64 = 1.0 / 3.0;
 
-/// Returns the change that the suspects of a deploy and the work that it has taken over leave. It ends when the versions no longer run side by side.
+/// Returns the finding about all functions of a deploy. It ends when the versions no longer run side by side.
 pub(crate) async fn slower_everywhere<H: History>(
     reader: &mut Reader<'_, H>,
     fleet: &Fleet,
     deploy: &Deploy,
 ) -> Result<Option<Finding>, H::Error> {
-    let [old, new] = deploy.spans(fleet);
-    let last_ms = old.until_ms.min(new.until_ms);
-    let from_ms = (new.from_ms + MIN_AGE_MS).max(deploy.contrast.windows.after.scope.from_ms).max(last_ms - HOUR_MS);
-    let shared = HistoryScope::all(from_ms, last_ms);
-    if shared.length() < LASTING_MS || new.name().is_none() {
+    let Some(overlap) = Overlap::of(fleet, deploy) else { return Ok(None) };
+    let change = overlap.change_in(&overlap.scope);
+    if !change.is_finite() || !overlap.is_slower_throughout() || overlap.lacks_baseline() {
         return Ok(None);
     }
-    let explained = deploy.explained();
-    let loads = |scope: &HistoryScope| [old, new].map(|span| fleet.load(span, scope.from_ms, scope.until_ms));
-    let change_in = |scope: &HistoryScope| {
-        let [before, after] = loads(scope);
-        after.per_instance() / before.per_instance() / (1.0 + explained) - 1.0
-    };
-    let (change, [before, after]) = (change_in(&shared), loads(&shared));
-    // A process that still warms up is slower only at first. During a rollout, the instances are not equally old.
-    let holds = shared.parts(3).iter().all(|part| {
-        change_in(part) >= MIN_CHANGE
-            && (loads(part)[1].instances() - after.instances()).abs() <= 0.2 * after.instances()
-    });
-    let former = fleet.load(old, new.from_ms - LASTING_MS, new.from_ms);
-    // At night all instances have less work.
-    let even = former.mean().min(before.mean() + after.mean()) / (before.instances() + after.instances());
-    if !holds || !change.is_finite() || before.instances() < 1.5 || before.per_instance() < MIN_TRAFFIC * even {
+    let scopes = overlap.scopes();
+    let [old, new] = reader.instances([&scopes.before, &scopes.after], MAX_INSTANCES).await?;
+    if old.len() < 2 {
         return Ok(None);
     }
-    let sides = [old, new].map(|span| span.scope(from_ms, last_ms));
-    let [olds, news] = reader.instances([&sides[0], &sides[1]], MAX_INSTANCES).await?;
-    if olds.len() < 2 {
-        return Ok(None);
+    let old_count = overlap.loads_in(&overlap.scope).before.instances();
+    let error = (variance_between(&old) * (1.0 / old_count + 1.0 / new.len().max(1) as f64)).sqrt();
+    Ok((change.ln_1p() >= CLEAR_SCORE * error).then(|| overlap.finding(change, error)))
+}
+
+/// Returns the variance of the logarithm of an instance's cost. It is inflated for few instances, which can be alike by
+/// chance.
+fn variance_between(instances: &[Arc<FunctionShares>]) -> f64 {
+    let mean = instances.iter().map(|instance| instance.total).sum::<f64>() / instances.len() as f64;
+    let squares: f64 = instances.iter().map(|instance| (instance.total / mean).ln().powi(2)).sum();
+    let freedom = instances.len() as f64 - 1.0;
+    let sampling = 1.0 / instances[0].samples;
+    ((squares / freedom - sampling) * (1.0 + 4.0 / freedom)).max(MIN_DEVIATION.powi(2)) + sampling
+}
+
+/// The last hour in which both versions of a deploy ran, without the start of the new one.
+struct Overlap<'a> {
+    fleet: &'a Fleet,
+    deploy: &'a Deploy,
+    scope: HistoryScope,
+}
+
+impl<'a> Overlap<'a> {
+    fn of(fleet: &'a Fleet, deploy: &'a Deploy) -> Option<Self> {
+        let Sides { before: old, after: new } = deploy.spans(fleet);
+        let until_ms = old.until_ms.min(new.until_ms);
+        let warm_ms = (new.from_ms + MIN_AGE_MS).max(deploy.contrast.windows.after.scope.from_ms);
+        let scope = HistoryScope::all(warm_ms.max(until_ms - HOUR_MS), until_ms);
+        (scope.length() >= LASTING_MS && new.name().is_some()).then_some(Overlap { fleet, deploy, scope })
     }
-    let usual = olds.iter().map(|cell| cell.total).sum::<f64>() / olds.len() as f64;
-    let squares: f64 = olds.iter().map(|cell| (cell.total / usual).ln().powi(2)).sum();
-    // Few instances can be alike by chance.
-    let freedom = olds.len() as f64 - 1.0;
-    let sampling = 1.0 / olds[0].samples;
-    let variance = ((squares / freedom - sampling) * (1.0 + 4.0 / freedom)).max(MIN_DEVIATION.powi(2)) + sampling;
-    let error = (variance * (1.0 / before.instances() + 1.0 / news.len().max(1) as f64)).sqrt();
-    let total = after.per_instance() / before.per_instance() - 1.0;
-    Ok((change.ln_1p() >= CLEAR_SCORE * error).then(|| Finding {
-        function: ALL_FUNCTIONS.to_owned(),
-        version: new.name(),
-        previous_version: old.name(),
-        since_ms: new.from_ms,
-        ended_ms: Some(last_ms).filter(|last_ms| fleet.continues_after(*last_ms)),
-        shares: Sides {
-            before: ShareEstimate { share: 1.0 / (1.0 + change), error: 1.96 * error },
-            after: ShareEstimate { share: 1.0, error: 0.0 },
-        },
-        change,
-        measured: Some(MeasuredChange::new(total, total - explained, 0.0, explained)),
-        cost: before.per_instance() * change * after.instances(),
-        instances: InstanceCount {
-            affected: (after.instances().round() as u32).max(1),
-            total: (before.instances() + after.instances()).round() as u32,
-        },
-        scopes: sides.into(),
-        evidence: Evidence::AllFunctions,
-        ..Finding::default()
-    }))
+
+    fn scopes(&self) -> Sides<HistoryScope> {
+        self.deploy.spans(self.fleet).map(|span| span.scope(self.scope.from_ms, self.scope.until_ms))
+    }
+
+    fn loads_in(&self, scope: &HistoryScope) -> Sides<Load> {
+        self.deploy.spans(self.fleet).map(|span| self.fleet.load(span, scope.from_ms, scope.until_ms))
+    }
+
+    /// Returns the change of the cost of an instance that the deploy's causes leave unexplained.
+    fn change_in(&self, scope: &HistoryScope) -> f64 {
+        self.loads_in(scope).map(|load| load.per_instance()).ratio() / (1.0 + self.deploy.explained_change()) - 1.0
+    }
+
+    /// A process that warms up is slower only at first. A rollout adds such processes all the time, so the number of
+    /// new instances must also stay within 20 %.
+    fn is_slower_throughout(&self) -> bool {
+        let instances = self.loads_in(&self.scope).after.instances();
+        self.scope.parts(3).iter().all(|third| {
+            let is_stable = (self.loads_in(third).after.instances() - instances).abs() <= 0.2 * instances;
+            is_stable && self.change_in(third) >= MIN_CHANGE
+        })
+    }
+
+    /// Returns whether the old version has only one instance, or hardly any traffic.
+    fn lacks_baseline(&self) -> bool {
+        let Sides { before: old, after: new } = self.deploy.spans(self.fleet);
+        let Sides { before, after } = self.loads_in(&self.scope);
+        // The slower version inflates the present total, and the former one is too high at night.
+        let former_total = self.fleet.load(old, new.from_ms - LASTING_MS, new.from_ms).mean();
+        let even_share = former_total.min(before.mean() + after.mean()) / (before.instances() + after.instances());
+        before.instances() < 1.5 || before.per_instance() < MIN_TRAFFIC * even_share
+    }
+
+    fn finding(&self, change: f64, error: f64) -> Finding {
+        let Sides { before: old, after: new } = self.deploy.spans(self.fleet);
+        let Sides { before, after } = self.loads_in(&self.scope);
+        let explained = self.deploy.explained_change();
+        let whole_change = after.per_instance() / before.per_instance() - 1.0;
+        Finding {
+            function: ALL_FUNCTIONS.to_owned(),
+            version: new.name(),
+            previous_version: old.name(),
+            since_ms: new.from_ms,
+            ended_ms: self.fleet.as_end(self.scope.until_ms),
+            shares: Sides {
+                before: ShareEstimate { share: 1.0 / (1.0 + change), error: 1.96 * error },
+                after: ShareEstimate { share: 1.0, error: 0.0 },
+            },
+            change,
+            measured: Some(MeasuredChange::new(whole_change, whole_change - explained, 0.0, explained)),
+            cost: before.per_instance() * change * after.instances(),
+            instances: InstanceCount {
+                affected: (after.instances().round() as u32).max(1),
+                total: (before.instances() + after.instances()).round() as u32,
+            },
+            scopes: self.scopes(),
+            evidence: Evidence::AllFunctions,
+            ..Finding::default()
+        }
+    }
 }

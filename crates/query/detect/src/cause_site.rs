@@ -1,14 +1,19 @@
-//! Finds the place of a cause in its program: the own code that calls it, and whether it is work of the runtime.
+//! Finds the place of a cause in its program, and measures new and lost code around it.
+//!
+//! For a slower `regexp.compile` in the stack `main.search;regexp.MatchString;regexp.compile`, the caller is
+//! `main.search`, and the call is `regexp.MatchString`. Code is *new* or *lost* if only one side has a function of its
+//! name.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use flamestore_compare::{CauseSite, Sides};
+use flamestore_compare::{CauseSite, Explanation, Sides};
 use flamestore_flamegraph::Tree;
 use flamestore_model::frame::RuntimeWork;
 use foldhash::HashSet;
 
-/// The parts of a function that has kept its shape agree this far.
+/// A function has grown as a whole if this part of its division among its leaves is the same on both sides. If they go
+/// from 50 and 50 % to 55 and 45 %, it may only run more often. At 70 and 30 %, one of them is slower.
 const MIN_KEPT_SHAPE: f64 = 0.9;
 
 #[derive(Debug, Clone, Default)]
@@ -84,38 +89,37 @@ pub(crate) fn callers_of_new_code(trees: Sides<&Tree>) -> BTreeMap<&str, f64> {
 }
 
 /// Returns the share of the first side that is within a function, in code that has neither stayed nor moved.
-pub(crate) fn lost_share(trees: Sides<&Tree>, function: &str, moved: &[(Arc<str>, Option<Arc<str>>)]) -> f64 {
+pub(crate) fn lost_share(trees: Sides<&Tree>, function: &str, explanation: &Explanation) -> f64 {
     let mut known = functions(trees.after);
-    known.extend(moved.iter().map(|(name, _)| &**name));
+    known.extend(explanation.moved.iter().map(|(name, _)| &**name));
     unknown_share(trees.before, function, &known)
 }
 
 /// Returns the share of a tree that is within a function, and there within one that is not known.
 fn unknown_share(tree: &Tree, function: &str, known: &HashSet<&str>) -> f64 {
-    // For each node: whether it is within the function, and whether also within unknown code.
-    let mut above = vec![(false, false); tree.len() + 1];
+    let mut is_inside = vec![false; tree.len() + 1];
+    let mut is_unknown = vec![false; tree.len() + 1];
     let mut sum = 0.0;
     for (node, value) in tree.self_values().iter().enumerate().skip(1) {
-        let (is_inside, is_unknown) = above[tree.parents()[node] as usize];
+        let parent = tree.parents()[node] as usize;
         let name = tree.name_of(node as u32);
-        let is_inside = is_inside || name == function;
-        let is_unknown = is_unknown || (is_inside && !known.contains(name));
-        above[node] = (is_inside, is_unknown);
-        if is_unknown {
+        is_inside[node] = is_inside[parent] || name == function;
+        is_unknown[node] = is_unknown[parent] || (is_inside[node] && !known.contains(name));
+        if is_unknown[node] {
             sum += *value as f64;
         }
     }
     sum / (tree.total() as f64).max(1.0)
 }
 
-/// Returns the share of a tree that a runtime spends on compiling.
-pub(crate) fn compiling(tree: &Tree) -> f64 {
+/// Returns the share of a tree that a JIT compiler has.
+pub(crate) fn compilation_share(tree: &Tree) -> f64 {
     let mut is_compiler = vec![None; tree.name_count()];
     let mut is_inside = vec![false; tree.parents().len()];
     let mut sum = 0.0;
     for (node, value) in tree.self_values().iter().enumerate().skip(1) {
         let name = tree.name_of(node as u32);
-        // Stubs stay after the warm-up.
+        // Only the C++ code of the compiler counts, because its stubs stay after the warm-up.
         let is_entry = || name.contains("::") && RuntimeWork::of(name) == Some(RuntimeWork::Compilation);
         is_inside[node] = is_inside[tree.parents()[node] as usize]
             || *is_compiler[tree.name_ids()[node] as usize].get_or_insert_with(is_entry);
@@ -124,4 +128,25 @@ pub(crate) fn compiling(tree: &Tree) -> f64 {
         }
     }
     sum / (tree.total() as f64).max(1.0)
+}
+
+#[cfg(test)]
+mod tests {
+    use flamestore_flamegraph::TreeMerger;
+
+    use super::*;
+
+    fn handler(parse: i64, render: i64) -> Tree {
+        let mut merger = TreeMerger::default();
+        let node = merger.add_child(0, "handle", 0);
+        merger.add_child(node, "parse", parse);
+        merger.add_child(node, "render", render);
+        merger.finish()
+    }
+
+    #[test]
+    fn a_function_has_grown_as_a_whole_only_if_its_leaves_keep_their_parts() {
+        let keeps_shape = |after: Tree| has_kept_shape(Sides { before: &handler(50, 50), after: &after }, "handle");
+        assert_eq!([handler(110, 90), handler(140, 60)].map(keeps_shape), [true, false]);
+    }
 }

@@ -1,4 +1,13 @@
 //! The full analysis of a time range, and its result.
+//!
+//! | [`Method`] | for example | regressions | notices |
+//! |---|---|---|---|
+//! | `Shares` | CPU time | [`deploys`], [`steps`] | uncertain suspects, episodes, a creep |
+//! | `Locks` | mutex delay | [`locks`] | |
+//! | `Waiting` | wall time | episodes of [`waiting`] | |
+//! | `Growth` | the live heap | [`growth`] | |
+//!
+//! Findings of the same cause are then joined, and work of the runtime becomes an effect of its cause.
 
 use flamestore_model::time::{DAY_MS, HOUR_MS, MINUTE_MS};
 use flamestore_report::regressions::RegressionKind;
@@ -6,8 +15,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::amounts::episodes::Episodes;
 use crate::amounts::{self, creep, locks, shares, waiting};
+use crate::change_point::MIN_DURATION_MS;
 use crate::contrast::MIN_SAMPLES;
-use crate::course::MIN_DURATION_MS;
 use crate::deploys::{Deploy, LoadChange};
 use crate::effects::with_effects;
 use crate::finding::{Evidence, Finding};
@@ -20,7 +29,7 @@ use crate::statistics::median;
 use crate::window::Windows;
 use crate::{deploys, growth, steps, unexplained};
 
-/// The time that is read before a range. It has the same hour of the day before.
+/// The time that is read before a range. It has yesterday's run of a daily job, and the time before that.
 pub const BASELINE_MS: i64 = 26 * HOUR_MS;
 /// Times are limited to this, so that their sums do not overflow.
 const MAX_TIME_MS: i64 = 1_000_000 * DAY_MS;
@@ -34,7 +43,8 @@ pub struct Detection<E> {
     pub sufficiency: Sufficiency,
     /// Not all episodes were examined.
     pub has_more_episodes: bool,
-    /// The error that has ended the search for episodes and creeps. Alerts and gates depend on the regressions, so these stay.
+    /// The error that has ended the search for episodes and creeps. Alerts and gates depend on the regressions, so
+    /// these stay.
     pub notices_error: Option<E>,
     /// That of the latest deploy.
     pub load_change: Option<LoadChange>,
@@ -89,7 +99,7 @@ pub async fn detect<H: History>(
         Method::Waiting => of_waiting(&mut reader, &fleet, from_ms).await?,
         Method::Growth => growth::regressions(&mut reader, &fleet).await?,
     };
-    detection.regressions = with_effects(select(distinct(detection.regressions), measure.method, from_ms));
+    detection.regressions = with_effects(select(joined(detection.regressions), measure.method, from_ms));
     detection.notices = select(detection.notices, measure.method, from_ms);
     if !detection.regressions.is_empty() {
         detection.sufficiency = Sufficiency::Enough;
@@ -103,7 +113,7 @@ async fn read_fleet<H: History>(history: &H, from_ms: i64, until_ms: i64) -> Res
         return Ok(None);
     }
     let mut fleet = Fleet::read(history, &HistoryScope::all((from_ms - BASELINE_MS).max(0), until_ms)).await?;
-    // The data may fill only a small part of a long range.
+    // If the data fills less than half of a long range, it is read again in finer steps.
     if let Some(Fleet { whole, step_ms, .. }) = &fleet
         && *step_ms > 5 * MINUTE_MS
         && 2 * (whole.until_ms - whole.from_ms) < until_ms - from_ms
@@ -156,42 +166,48 @@ async fn of_shares<H: History>(
     found.extend(steps::regressions(reader, windows, &grid, &deploys).await?);
     let mut detection = Detection::of(Vec::new(), sufficiency_of_shares(fleet, &grid, &deploys));
     match episodes_and_creeps(reader, fleet, &grid, from_ms, &found).await {
-        Ok(result) => (detection.notices, detection.has_more_episodes) = result,
+        Ok(notices) => {
+            detection.notices = notices.found;
+            detection.has_more_episodes = notices.has_more_episodes;
+        }
         Err(error) => detection.notices_error = Some(error),
     }
-    detection.notices.extend(distinct(found.extract_if(.., |one| one.is_notice()).collect()));
+    detection.notices.extend(joined(found.extract_if(.., |one| one.is_notice()).collect()));
     let latest = deploys.last().filter(|deploy| deploy.contrast.windows.after.scope.until_ms > from_ms);
     detection.load_change = latest.and_then(|deploy| deploy.load_change(fleet, &found));
     Ok(Detection { regressions: found, unexplained: unexplained::deploys(fleet, &deploys), ..detection })
 }
 
 fn sufficiency_of_shares(fleet: &Fleet, grid: &Grid, deploys: &[Deploy]) -> Sufficiency {
-    let covered_ms = fleet.load(&fleet.whole, fleet.whole.from_ms, fleet.whole.until_ms).covered_ms;
-    let samples = median(grid.cells.iter().map(|(_, shares)| shares.samples)).unwrap_or(0.0);
+    let covered_ms = fleet.whole_load().covered_ms;
+    let samples_of_cell = median(grid.cells.iter().map(|cell| cell.shares.samples)).unwrap_or(0.0);
     if deploys.iter().any(|deploy| deploy.contrast.has_samples()) {
         Sufficiency::Enough
     } else if covered_ms < PreCheck::JUDGED_HISTORY_MS as f64 {
         Sufficiency::TooShort
-    } else if samples * (HOUR_MS as f64 / grid.step_ms as f64) < MIN_SAMPLES {
+    } else if samples_of_cell * (HOUR_MS as f64 / grid.step_ms as f64) < MIN_SAMPLES {
         Sufficiency::TooFewSamples
     } else {
         Sufficiency::Enough
     }
 }
 
-/// Returns the young and the short episodes, and a slow creep, unless they are among some known findings. Also returns whether
-/// more episodes remain.
+struct Notices {
+    found: Vec<Finding>,
+    has_more_episodes: bool,
+}
+
+/// Returns the episodes that are too young or too short for a step, and a slow creep, unless they are among some known
+/// findings.
 async fn episodes_and_creeps<H: History>(
     reader: &mut Reader<'_, H>,
     fleet: &Fleet,
     grid: &Grid,
     from_ms: i64,
     known: &[Finding],
-) -> Result<(Vec<Finding>, bool), H::Error> {
-    let starts_near = |cell: &HistoryScope| {
-        known.iter().any(|one| (cell.from_ms - HOUR_MS / 2..cell.until_ms + HOUR_MS / 2).contains(&one.since_ms))
-    };
-    let mut rises = Episodes::of_shares(fleet, grid).rises(reader, from_ms, starts_near).await?;
+) -> Result<Notices, H::Error> {
+    let is_known = |cell: &HistoryScope| known.iter().any(|one| starts_near(one, cell));
+    let mut rises = Episodes::of_shares(fleet, grid).rises(reader, from_ms, is_known).await?;
     // A share that rises with a deploy is left to the comparison of versions.
     rises.examined.retain(|rise| !rise.is_deploy());
     let mut found = amounts::findings(reader, fleet, rises.examined, shares::risen_places).await?;
@@ -199,21 +215,30 @@ async fn episodes_and_creeps<H: History>(
 
     let slow_rise = Vec::from_iter(creep::rise(fleet, grid));
     for one in amounts::findings(reader, fleet, slow_rise, shares::risen_places).await? {
-        let its_steps = known.iter().filter(|other| other.ended_ms.is_none() && other.place() == one.function);
-        if its_steps.map(|other| other.cost).sum::<f64>() < one.cost / 2.0 {
+        if is_mostly_unknown(&one, known) {
             found.push(Finding { evidence: Evidence::Creep, ..one });
         }
     }
-    Ok((found, rises.has_more))
+    Ok(Notices { found, has_more_episodes: rises.has_more })
+}
+
+fn starts_near(finding: &Finding, cell: &HistoryScope) -> bool {
+    (cell.from_ms - HOUR_MS / 2..cell.until_ms + HOUR_MS / 2).contains(&finding.since_ms)
+}
+
+/// Returns whether the open findings of the same place have less than half of the cost of a creep.
+fn is_mostly_unknown(creep: &Finding, known: &[Finding]) -> bool {
+    let its_steps = known.iter().filter(|other| other.ended_ms.is_none() && other.place() == creep.function);
+    its_steps.map(|other| other.cost).sum::<f64>() < creep.cost / 2.0
 }
 
 /// Joins the findings of one cause. If it ended and came back with the same version, the latest time stays.
-fn distinct(mut found: Vec<Finding>) -> Vec<Finding> {
-    // A step at the time of a deploy is that deploy.
+fn joined(mut found: Vec<Finding>) -> Vec<Finding> {
+    // A step up to half an hour before a deploy is that deploy, so it sorts after it.
     found.sort_by_key(|found| found.since_ms + if found.kind() == RegressionKind::Change { HOUR_MS / 2 } else { 0 });
     let mut kept: Vec<Finding> = Vec::new();
     for later in found {
-        if let Some(first) = kept.iter_mut().find(|first| includes(first, &later)) {
+        if let Some(first) = kept.iter_mut().find(|first| is_repeated_by(first, &later)) {
             first.ended_ms = first.ended_ms.zip(later.ended_ms).map(|(a, b)| a.max(b));
         } else {
             kept.retain(|first| (&first.function, &first.version) != (&later.function, &later.version));
@@ -223,8 +248,9 @@ fn distinct(mut found: Vec<Finding>) -> Vec<Finding> {
     kept
 }
 
-/// Returns whether a later finding is the first one again: the same function, from the same old level.
-fn includes(first: &Finding, later: &Finding) -> bool {
+/// Returns whether a later finding is the first one again. It is not if another version raises the function further, as
+/// from 10 to 20 % after a rise from 5 to 10 %.
+fn is_repeated_by(first: &Finding, later: &Finding) -> bool {
     let is_further = later.shares.before.share > (first.shares.before.share + first.shares.after.share) / 2.0;
     first.identity().is_continued_by(&later.identity()) && (!is_further || first.version == later.version)
 }

@@ -1,4 +1,5 @@
-//! Calls the comparison of two trees.
+//! Calls `flamestore-compare` for two trees. Each side is one slice, so it measures no noise but sampling. The other
+//! noise is measured by [`contrast`](crate::contrast), which has the history.
 
 use std::sync::Arc;
 
@@ -16,7 +17,8 @@ pub(crate) enum OwnCodeUse {
     Followed,
 }
 
-/// Returns the causes of the difference between two trees of a rate. `profiled` turns their totals into the cost of an instance.
+/// Returns the causes of the difference between two trees of a rate. A total divided by `profiled` is the cost of an
+/// instance.
 pub(crate) fn explain<H: History>(
     reader: &Reader<'_, H>,
     trees: Sides<&Tree>,

@@ -1,14 +1,18 @@
 //! Finds the instances that have a known leak.
+//!
+//! The eight steepest other instances of the same version are read, and a sample of eight of the rest. If only some of
+//! the steepest have the leak, they are named, as for one pod of 300. Otherwise only their part is estimated.
 
 use crate::fleet::Fleet;
 use crate::history::{History, HistoryScope};
-use crate::leaks::{Leak, Process};
-use crate::levels::GaugeReadings;
+use crate::leaks::LeakInProcess;
+use crate::levels::{Cells, GaugeReadings};
 use crate::lives::Instance;
 
 /// This many of the steepest instances are read, and at most as many of the others.
 const READ_INSTANCES: usize = 8;
-/// An instance has a leak if it gains this part of the growth from one third of the time to the next.
+/// An instance has a leak if it gains this part of the growth from one third of the time to the next. An equal leak
+/// gains a third, so one with less than 30 % of that pace does not count.
 const MIN_AFFECTED: f64 = 0.1;
 
 pub(crate) struct AffectedInstances {
@@ -21,35 +25,35 @@ pub(crate) struct AffectedInstances {
 pub(crate) async fn extent<H: History>(
     history: &H,
     ranked: &[Instance],
-    process: &Process,
-    leak: &Leak,
+    known: LeakInProcess<'_>,
 ) -> Result<AffectedInstances, H::Error> {
-    let peers = peers(ranked, process, leak);
+    let peers = peers(ranked, known);
     let (steepest, others) = peers.split_at(peers.len().min(READ_INSTANCES));
     let mut names: Vec<String> = Vec::new();
     for scope in steepest {
-        if has_leak(history, scope, process, leak).await? {
+        if has_leak(history, scope, known).await? {
             names.extend(scope.instance.clone());
         }
     }
     let sampled = others.len().min(READ_INSTANCES);
-    let mut further = 0.0;
+    let mut among_others = 0.0;
     for n in 0..sampled {
-        if has_leak(history, &others[(2 * n + 1) * others.len() / (2 * sampled)], process, leak).await? {
-            further += others.len() as f64 / sampled as f64;
+        let middle_of_stratum = (2 * n + 1) * others.len() / (2 * sampled);
+        if has_leak(history, &others[middle_of_stratum], known).await? {
+            among_others += others.len() as f64 / sampled as f64;
         }
     }
-    let part = (1.0 + names.len() as f64 + further) / (1 + peers.len()) as f64;
-    if names.len() == steepest.len() || further > 0.0 {
+    let part = (1.0 + names.len() as f64 + among_others) / (1 + peers.len()) as f64;
+    if names.len() == steepest.len() || among_others > 0.0 {
         return Ok(AffectedInstances { part, names: Vec::new() });
     }
-    names.extend(process.life.scope.instance.clone());
+    names.extend(known.process.life.scope.instance.clone());
     names.sort();
     Ok(AffectedInstances { part, names })
 }
 
 /// Returns the other instances that ran for at least half of the time of a leak, each during that time.
-fn peers(ranked: &[Instance], process: &Process, leak: &Leak) -> Vec<HistoryScope> {
+fn peers(ranked: &[Instance], LeakInProcess { process, leak }: LeakInProcess<'_>) -> Vec<HistoryScope> {
     let from_ms = leak.before.scope.from_ms;
     let until_ms = leak.after.scope.until_ms;
     let life = &process.life;
@@ -61,16 +65,12 @@ fn peers(ranked: &[Instance], process: &Process, leak: &Leak) -> Vec<HistoryScop
         .collect()
 }
 
-async fn has_leak<H: History>(
-    history: &H,
-    scope: &HistoryScope,
-    process: &Process,
-    leak: &Leak,
-) -> Result<bool, H::Error> {
+async fn has_leak<H: History>(history: &H, scope: &HistoryScope, known: LeakInProcess<'_>) -> Result<bool, H::Error> {
     let Some(timeline) = Fleet::read(history, scope).await? else { return Ok(false) };
-    let thirds =
-        GaugeReadings::read_parts(history, process.common_caller.as_deref(), &timeline, &scope.parts(3)).await?;
+    let LeakInProcess { process, leak } = known;
+    let thirds = Cells { timeline: &timeline, scopes: scope.parts(3) };
+    let thirds = GaugeReadings::read_cells(history, process.common_caller.as_deref(), thirds).await?;
     // Its share says nothing, because it falls beside a faster leak.
     let min_gain = MIN_AFFECTED * (leak.after.held - leak.before.held);
-    Ok(thirds.of(&leak.function).windows(2).any(|pair| pair[1].1 - pair[0].1 >= min_gain))
+    Ok(thirds.of(&leak.function).windows(2).any(|pair| pair[1].value - pair[0].value >= min_gain))
 }

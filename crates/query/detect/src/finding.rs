@@ -19,15 +19,15 @@ use stored::StoredFinding;
 #[serde(from = "StoredFinding", into = "StoredFinding")]
 pub struct Finding {
     pub function: String,
-    /// The detection names functions by their labels. A stored finding has bare names, and the files of `function` and `call`
-    /// here.
+    /// The detection names functions by their labels. A stored finding has bare names, and the files of `function` and
+    /// `call` here.
     pub file: Option<String>,
     pub call_file: Option<String>,
     /// The nearest own code that calls the function.
     pub caller: Option<String>,
     /// The function of a library that the own code calls, or the own helper in which it waits.
     pub call: Option<String>,
-    /// The version that brought it, if a deploy did.
+    /// The version with which it began, if it began with a deploy.
     pub version: Option<String>,
     pub previous_version: Option<String>,
     pub since_ms: i64,
@@ -153,13 +153,15 @@ impl Finding {
         }
     }
 
-    /// Returns whether most of the rise of its share is old work that only passes through it, as through a new middleware.
+    /// Returns whether most of the rise of its share is old work that only passes through it, as through a new
+    /// middleware.
     pub fn passes_work_on(&self) -> bool {
         let rise = self.shares.after.share - self.shares.before.share;
         matches!(self.evidence, Evidence::Share { .. }) && self.change / (1.0 + self.change) < rise / 2.0
     }
 
-    /// Returns the part of its later amount that the function would have without the change.
+    /// Returns the part of its later amount that the function would have without the change. One that goes from 20 to
+    /// 50 % while all other work stays has grown fourfold, so that is a quarter.
     pub fn old_part(&self) -> f64 {
         let Sides { before, after } = self.shares.map(|estimate| estimate.share);
         let odds = |share: f64| share / (1.0 - share);
@@ -170,7 +172,8 @@ impl Finding {
         }
     }
 
-    /// Without a deploy, the runtime's own threads change with the load, as a scheduler that wakes idle threads more often.
+    /// Without a deploy, the runtime's own threads change with the load, as a scheduler that wakes idle threads more
+    /// often.
     fn is_step_of_scheduler(&self) -> bool {
         self.version.is_none() && self.work().is_none() && self.caller.is_none() && is_of_runtime(&self.function)
     }

@@ -1,4 +1,14 @@
-//! The versions of a service over time, with their load.
+//! The versions of a service over time, with their load. It needs only totals, and no stacks.
+//!
+//! Each version has one span for each time that it was deployed. A rollback starts a new span, and a gap of the whole
+//! service does not:
+//!
+//! ```text
+//!   version 1   ######   ########        ########      two spans
+//!   version 2                  ############            one span, whose predecessor is the first of version 1
+//! ```
+//!
+//! The search for leaks uses the same type for the timeline of a single instance.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -11,13 +21,14 @@ use crate::history::{History, HistoryScope, LoadPoint, VersionSeries};
 const MAX_POINTS: i64 = 1_990;
 /// The lengths of steps and cells in minutes. They divide a day, so that stored sums fit.
 const LENGTHS_MINUTES: [i64; 13] = [1, 2, 5, 10, 15, 30, 60, 120, 180, 240, 360, 720, 1440];
-/// A version that comes back after others ran for this long is deployed again.
+/// A version that comes back after only others ran for this long is deployed again. A canary that restarts for five
+/// minutes keeps its span.
 const MIN_ABSENCE_MS: i64 = 15 * MINUTE_MS;
 
 /// Returns the shortest usual length that divides a time into at most `count` parts.
-pub fn usual_length(time: i64, count: i64) -> i64 {
-    let fitting = LENGTHS_MINUTES.into_iter().map(|minutes| minutes * MINUTE_MS).find(|length| length * count >= time);
-    fitting.unwrap_or((time / count / DAY_MS + 1) * DAY_MS)
+pub fn usual_length(time_ms: i64, count: i64) -> i64 {
+    let mut lengths_ms = LENGTHS_MINUTES.into_iter().map(|minutes| minutes * MINUTE_MS);
+    lengths_ms.find(|length_ms| length_ms * count >= time_ms).unwrap_or((time_ms / count / DAY_MS + 1) * DAY_MS)
 }
 
 pub(crate) fn floor_to(time_ms: i64, step_ms: i64) -> i64 {
@@ -34,6 +45,14 @@ pub(crate) struct VersionSpan {
 }
 
 impl VersionSpan {
+    /// Returns `None` without points. `end_ms` is the end of the data.
+    fn of(version: &str, points: &[LoadPoint], step_ms: i64, end_ms: i64) -> Option<VersionSpan> {
+        let from_ms = points.first()?.time_ms;
+        let until_ms = end_ms.min(points.last()?.time_ms + step_ms);
+        Some(VersionSpan { version: version.to_owned(), from_ms, until_ms, points: points.to_vec() })
+    }
+
+    /// Returns the profiles of the version in that part of a time range which lies within the span.
     pub(crate) fn scope(&self, from_ms: i64, until_ms: i64) -> HistoryScope {
         let from_ms = from_ms.clamp(self.from_ms, self.until_ms);
         HistoryScope::of_version(&self.version, from_ms, until_ms.clamp(from_ms, self.until_ms))
@@ -45,21 +64,23 @@ impl VersionSpan {
     }
 }
 
-/// The sums of some points.
+/// The sums of the points of a time range.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Load {
     /// The time that has data.
     pub(crate) covered_ms: f64,
-    /// The integrals of the value and of the number of instances over the milliseconds.
+    /// The integral of the value over the milliseconds.
     pub(crate) value: f64,
-    pub(crate) profiled: f64,
+    /// The time that has data, added up over all instances.
+    pub(crate) instance_ms: f64,
     /// The middle of the data, by its value.
     pub(crate) centre_ms: f64,
 }
 
 impl Load {
+    /// Returns the mean number of instances.
     pub(crate) fn instances(&self) -> f64 {
-        self.profiled / self.covered_ms.max(1.0)
+        self.instance_ms / self.covered_ms.max(1.0)
     }
 
     /// Returns the mean value of all instances together, or NaN without data.
@@ -67,8 +88,9 @@ impl Load {
         self.value / self.covered_ms
     }
 
+    /// Returns the mean value of one instance, or 0 without data.
     pub(crate) fn per_instance(&self) -> f64 {
-        if self.profiled > 0.0 { self.value / self.profiled } else { 0.0 }
+        if self.instance_ms > 0.0 { self.value / self.instance_ms } else { 0.0 }
     }
 }
 
@@ -92,38 +114,42 @@ impl Fleet {
     }
 
     pub(crate) fn of(mut series: Vec<VersionSeries>, step_ms: i64, until_ms: i64) -> Option<Fleet> {
-        let mut sums: BTreeMap<i64, LoadPoint> = BTreeMap::new();
         for VersionSeries { points, .. } in &mut series {
             points.retain(|point| point.time_ms < until_ms && point.instances > 0.0 && point.value.is_finite());
             points.sort_by_key(|point| point.time_ms);
-            for point in points {
-                let sum = sums.entry(point.time_ms).or_insert(LoadPoint { value: 0.0, instances: 0.0, ..*point });
-                sum.value += point.value;
-                sum.instances += point.instances;
-            }
         }
-        let span = |version: &str, points: &[LoadPoint]| {
-            let (from_ms, until_ms) = (points.first()?.time_ms, until_ms.min(points.last()?.time_ms + step_ms));
-            Some(VersionSpan { version: version.to_owned(), from_ms, until_ms, points: points.to_vec() })
-        };
-        let whole = span("", &sums.into_values().collect::<Vec<_>>())?;
+        let whole = VersionSpan::of("", &sums_by_time(&series), step_ms, until_ms)?;
+        // Only the points of the whole service count as an absence of a version, so a gap splits no span.
         let position = |point: &LoadPoint| whole.points.partition_point(|other| other.time_ms < point.time_ms) as i64;
         let continues = |a: &LoadPoint, b: &LoadPoint| (position(b) - position(a) - 1) * step_ms < MIN_ABSENCE_MS;
-        let parts = series.iter().flat_map(|s| s.points.chunk_by(continues).map(move |points| (&s.version, points)));
-        let mut spans: Vec<VersionSpan> = parts.filter_map(|(version, points)| span(version, points)).collect();
+        let mut spans = Vec::new();
+        for VersionSeries { version, points, .. } in &series {
+            spans.extend(points.chunk_by(continues).filter_map(|run| VersionSpan::of(version, run, step_ms, until_ms)));
+        }
         spans.sort_by(|a, b| (a.from_ms, &a.version).cmp(&(b.from_ms, &b.version)));
         Some(Fleet { step_ms, spans, whole, profile_ms: series.iter().map(|series| series.profile_ms).max()? })
+    }
+
+    /// Returns the load of all versions in all the time.
+    pub(crate) fn whole_load(&self) -> Load {
+        self.load(&self.whole, self.whole.from_ms, self.whole.until_ms)
+    }
+
+    /// Returns the load of all versions in the time range of a scope.
+    pub(crate) fn load_of_all(&self, scope: &HistoryScope) -> Load {
+        self.load(&self.whole, scope.from_ms, scope.until_ms)
     }
 
     pub(crate) fn load(&self, span: &VersionSpan, from_ms: i64, until_ms: i64) -> Load {
         let first = span.points.partition_point(|point| point.time_ms + self.step_ms <= from_ms);
         let mut load = Load::default();
         for point in span.points[first..].iter().take_while(|point| point.time_ms < until_ms) {
-            let (start, end) = (point.time_ms.max(from_ms), (point.time_ms + self.step_ms).min(until_ms));
+            let start = point.time_ms.max(from_ms);
+            let end = (point.time_ms + self.step_ms).min(until_ms);
             let length = (end - start) as f64;
             load.covered_ms += length;
             load.value += point.value * length;
-            load.profiled += point.instances * length;
+            load.instance_ms += point.instances * length;
             load.centre_ms += point.value * length * (start as f64 + length / 2.0);
         }
         Load { centre_ms: if load.value > 0.0 { load.centre_ms / load.value } else { from_ms as f64 }, ..load }
@@ -135,7 +161,7 @@ impl Fleet {
         Some(time_ms.min(self.whole.points[..before].last()?.time_ms + self.step_ms))
     }
 
-    /// Returns the index of the span that a new one replaces: the largest just before it.
+    /// Returns the index of the span that a new one replaces: the largest in the last ten minutes with data before it.
     pub(crate) fn predecessor(&self, new: &VersionSpan) -> Option<usize> {
         self.largest_before(&new.version, new.from_ms)
     }
@@ -147,17 +173,32 @@ impl Fleet {
 
     fn largest_before(&self, version: &str, from_ms: i64) -> Option<usize> {
         let last_ms = self.last_before(from_ms)?;
-        let size = |index: &usize| self.load(&self.spans[*index], last_ms - HOUR_MS / 6, last_ms).profiled;
+        let size = |index: &usize| self.load(&self.spans[*index], last_ms - HOUR_MS / 6, last_ms).instance_ms;
         let others = (0..self.spans.len()).filter(|index| self.spans[*index].version != version && size(index) > 0.0);
         others.max_by(|a, b| size(a).total_cmp(&size(b)))
     }
 
-    /// Returns whether the service has data for some minutes after a time. Instances stop and resume up to a profile apart,
-    /// which ends nothing.
+    /// Returns whether the service has data for some minutes after a time. Instances stop and resume up to a profile
+    /// apart, which ends nothing.
     pub(crate) fn continues_after(&self, time_ms: i64) -> bool {
         self.load(&self.whole, time_ms, self.whole.until_ms).covered_ms
             >= (2 * MINUTE_MS).max(2 * self.profile_ms) as f64
     }
+
+    /// Returns the last time of a finding as its end, or `None` if the data ends there too.
+    pub(crate) fn as_end(&self, time_ms: i64) -> Option<i64> {
+        self.continues_after(time_ms).then_some(time_ms)
+    }
+}
+
+fn sums_by_time(series: &[VersionSeries]) -> Vec<LoadPoint> {
+    let mut sums: BTreeMap<i64, LoadPoint> = BTreeMap::new();
+    for point in series.iter().flat_map(|series| &series.points) {
+        let sum = sums.entry(point.time_ms).or_insert(LoadPoint { value: 0.0, instances: 0.0, ..*point });
+        sum.value += point.value;
+        sum.instances += point.instances;
+    }
+    sums.into_values().collect()
 }
 
 /// A time in which a version has data whenever the service has.
@@ -229,5 +270,14 @@ mod tests {
         assert_eq!(spans, [(0, 120, None), (118, 152, Some(0)), (150, 160, Some(1))]);
         let load = fleet.load(&fleet.whole, 116 * MINUTE_MS, 120 * MINUTE_MS);
         assert_eq!((load.instances(), load.per_instance()), (3.0, 3.0));
+    }
+
+    #[test]
+    fn a_canary_that_restarts_for_five_minutes_keeps_its_span() {
+        let spans = |back: i64| {
+            let all = vec![series("1", 0..60), series("2", (10..20).chain(back..60))];
+            Fleet::of(all, MINUTE_MS, DAY_MS).unwrap().spans.len()
+        };
+        assert_eq!([25, 35].map(spans), [2, 3]);
     }
 }

@@ -1,4 +1,14 @@
-//! A summary of one tree: the shares of its functions, of their self values and of their calls.
+//! A summary of one tree that is small enough to keep for each cell of a history.
+//!
+//! It has the shares of three kinds of [`Key`]s. The stacks `a;b` with 3 samples and `a` with 1 give:
+//!
+//! | key | share |
+//! |---|---|
+//! | the total of `a`, of `b` | 100 %, 75 % |
+//! | the self value of `a`, of `b` | 25 %, 75 % |
+//! | the call from `a` to `b` | 75 % |
+//!
+//! A recursive stack counts once for each key. Only the largest keys are kept, and all others have the share 0.
 
 use flamestore_compare::{StackSet, sample_value};
 use flamestore_flamegraph::Tree;
@@ -11,11 +21,13 @@ use crate::statistics::Share;
 pub(crate) const MIN_SHARE: f64 = 0.000_2;
 /// This many of the largest keys are kept.
 const USUAL_KEYS: usize = 3_000;
-/// Deep stacks have more large keys than that. Those with this share can be regressions, so they stay, up to a maximum.
+/// Keys with this share are kept beyond that, up to a maximum. Thirty handlers of sixty frames each would otherwise
+/// displace a new function with 2 %.
 const KEPT_SHARE: f64 = 0.003;
 const MAX_KEYS: usize = 20_000;
 
-/// The hash of a [`StackSet`]. It is the same in every process, and its two lowest bits are its kind.
+/// The hash of a [`StackSet`]. It is the same in every process. Its two lowest bits are 0 for a total, 1 for a self
+/// value, and 2 for a call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub(crate) struct Key(pub(crate) u64);
 
@@ -51,6 +63,7 @@ impl Key {
 
 #[derive(Debug, Default)]
 pub(crate) struct FunctionShares {
+    /// The sum of the tree, in its unit and in samples.
     pub(crate) total: f64,
     pub(crate) samples: f64,
     /// Sorted, with the share of each.
@@ -58,60 +71,33 @@ pub(crate) struct FunctionShares {
     shares: Vec<f32>,
 }
 
+struct KeyShare {
+    key: Key,
+    share: f64,
+}
+
 impl FunctionShares {
     pub(crate) fn of(tree: &Tree, unit_seconds: Option<f64>, period: Option<f64>) -> FunctionShares {
         FunctionShares::without(tree, &[], sample_value(tree.self_values(), unit_seconds, period))
     }
 
-    /// Summarises the stacks that belong to none of the keys. `sample` is the value of one sample.
-    pub(crate) fn without(tree: &Tree, skipped: &[Key], sample: f64) -> FunctionShares {
-        FunctionShares::of_values(tree, &values_without(tree, skipped), sample)
+    /// Summarises the stacks that belong to none of the keys.
+    pub(crate) fn without(tree: &Tree, skipped: &[Key], sample_value: f64) -> FunctionShares {
+        FunctionShares::of_values(tree, &values_without(tree, skipped), sample_value)
     }
 
     /// Summarises a tree with other self values.
-    pub(crate) fn of_values(tree: &Tree, self_values: &[f64], sample: f64) -> FunctionShares {
-        let parents = tree.parents();
-        let names = tree.name_ids();
-        let mut key_of = key_of_node(tree);
-        let (totals, walk) = walk(tree, self_values);
-        let total = totals[0];
-
-        // By name: the sum with callees, the self value, and one of its nodes.
-        let mut functions = vec![(Counted::default(), 0.0, 0); tree.name_count()];
-        for (position, (node, size)) in walk.iter().copied().enumerate() {
-            let (sum, self_sum, example) = &mut functions[names[node] as usize];
-            sum.add(totals[node], position, size);
-            (*self_sum, *example) = (*self_sum + self_values[node], node);
+    pub(crate) fn of_values(tree: &Tree, self_values: &[f64], sample_value: f64) -> FunctionShares {
+        let walk = Walk::of(tree, self_values);
+        let mut all = walk.shares();
+        keep_largest(&mut all);
+        all.sort_unstable_by_key(|one| one.key);
+        FunctionShares {
+            total: walk.total(),
+            samples: walk.total() / sample_value,
+            keys: all.iter().map(|one| one.key).collect(),
+            shares: all.iter().map(|one| one.share as f32).collect(),
         }
-        // No call is larger than its callee.
-        let mut calls: HashMap<[u32; 2], (Counted, usize)> = HashMap::with_capacity(walk.len().min(USUAL_KEYS));
-        let is_large = |sum: f64| sum / total >= MIN_SHARE;
-        for (position, (node, size)) in walk.iter().copied().enumerate() {
-            if is_large(functions[names[node] as usize].0.sum) {
-                let (sum, _) =
-                    calls.entry([names[parents[node] as usize], names[node]]).or_insert((Counted::default(), node));
-                sum.add(totals[node], position, size);
-            }
-        }
-
-        let mut shares: Vec<(Key, f64)> = Vec::new();
-        for (Counted { sum, .. }, self_sum, node) in
-            functions.into_iter().filter(|(with_callees, ..)| is_large(with_callees.sum))
-        {
-            shares.push((key_of(node), sum / total));
-            shares.extend(is_large(self_sum).then(|| (key_of(node).self_value(), self_sum / total)));
-        }
-        for (Counted { sum, .. }, node) in calls.into_values().filter(|(call, _)| is_large(call.sum)) {
-            shares.push((key_of(parents[node] as usize).call(key_of(node)), sum / total));
-        }
-        let kept = shares.iter().filter(|(_, share)| *share >= KEPT_SHARE).count().clamp(USUAL_KEYS, MAX_KEYS);
-        if shares.len() > kept {
-            shares.select_nth_unstable_by(kept, |a, b| b.1.total_cmp(&a.1).then(a.0.cmp(&b.0)));
-            shares.truncate(kept);
-        }
-        shares.sort_unstable_by_key(|(key, _)| *key);
-        let (keys, shares) = shares.into_iter().map(|(key, share)| (key, share as f32)).unzip();
-        FunctionShares { total, samples: total / sample, keys, shares }
     }
 
     /// Returns the share of some keys together.
@@ -121,17 +107,30 @@ impl FunctionShares {
         Share { value: value.min(1.0), samples: self.samples }
     }
 
-    pub(crate) fn shares(&self) -> impl Iterator<Item = (Key, f64)> {
+    /// Returns the sum of some keys, in the unit of the tree.
+    pub(crate) fn value(&self, keys: &[Key]) -> f64 {
+        self.share(keys).value * self.total
+    }
+
+    /// Returns each key with its share.
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (Key, f64)> {
         self.keys.iter().copied().zip(self.shares.iter().map(|share| f64::from(*share)))
     }
 
-    /// Returns the value of one sample.
-    pub(crate) fn sample(&self) -> f64 {
+    pub(crate) fn sample_value(&self) -> f64 {
         if self.samples > 0.0 { self.total / self.samples } else { 1.0 }
     }
 
     pub(crate) fn bytes(&self) -> usize {
         self.keys.len() * (size_of::<Key>() + size_of::<f32>())
+    }
+}
+
+fn keep_largest(all: &mut Vec<KeyShare>) {
+    let kept = all.iter().filter(|one| one.share >= KEPT_SHARE).count().clamp(USUAL_KEYS, MAX_KEYS);
+    if all.len() > kept {
+        all.select_nth_unstable_by(kept, |a, b| b.share.total_cmp(&a.share).then(a.key.cmp(&b.key)));
+        all.truncate(kept);
     }
 }
 
@@ -162,41 +161,121 @@ fn key_of_node(tree: &Tree) -> impl FnMut(usize) -> Key {
     move |node| *keys[tree.name_ids()[node] as usize].get_or_insert_with(|| Key::total(tree.name_of(node as u32)))
 }
 
-/// A sum of nodes, in which a stack counts once, also if it is recursive.
-#[derive(Clone, Copy, Default)]
-struct Counted {
-    sum: f64,
-    /// The position in the walk until which an ancestor has counted the nodes.
-    until: usize,
+/// The nodes of a tree in depth-first order. The descendants of a node follow it directly, so a recursion is easy to
+/// skip.
+struct Walk<'a> {
+    tree: &'a Tree,
+    self_values: &'a [f64],
+    /// By node: its value with all its descendants.
+    totals: Vec<f64>,
+    /// Without the root, truncated nodes and those without a value.
+    visits: Vec<Visit>,
 }
 
-impl Counted {
-    fn add(&mut self, total: f64, position: usize, size: usize) {
-        if position >= self.until {
-            *self = Counted { sum: self.sum + total, until: position + size };
+#[derive(Clone, Copy, Default)]
+struct Visit {
+    node: usize,
+    /// The position in the walk after its last descendant.
+    end: usize,
+}
+
+/// The sum of the nodes of one function or call.
+#[derive(Clone, Copy, Default)]
+struct Sum {
+    total: f64,
+    self_value: f64,
+    /// One of these nodes, which has the name.
+    node: usize,
+    /// The position in the walk until which all nodes are descendants of a counted one.
+    counted_until: usize,
+}
+
+impl<'a> Walk<'a> {
+    fn of(tree: &'a Tree, self_values: &'a [f64]) -> Self {
+        let parents = tree.parents();
+        let mut totals = self_values.to_vec();
+        // By node: the visits of its subtree. A parent always comes before its children.
+        let mut sizes = vec![0; parents.len()];
+        for node in (1..parents.len()).rev() {
+            let parent = parents[node] as usize;
+            totals[parent] += totals[node];
+            sizes[node] += usize::from(totals[node] > 0.0 && !tree.is_cut(node as u32));
+            sizes[parent] += sizes[node];
+        }
+        let mut visits = vec![Visit::default(); sizes[0]];
+        // By node: the position of its next child.
+        let mut next = vec![0; parents.len()];
+        for node in (1..parents.len()).filter(|node| sizes[*node] > 0) {
+            let parent = parents[node] as usize;
+            let position = next[parent];
+            let end = position + sizes[node];
+            visits[position] = Visit { node, end };
+            next[parent] = end;
+            next[node] = position + 1;
+        }
+        Walk { tree, self_values, totals, visits }
+    }
+
+    fn total(&self) -> f64 {
+        self.totals[0]
+    }
+
+    fn is_large(&self, value: f64) -> bool {
+        value / self.total() >= MIN_SHARE
+    }
+
+    /// Returns all keys with at least [`MIN_SHARE`].
+    fn shares(&self) -> Vec<KeyShare> {
+        let functions = self.sums_by_name();
+        let calls = self.sums_by_call(&functions);
+        let mut key_of = key_of_node(self.tree);
+        let mut all = Vec::new();
+        let mut add = |key: Key, value: f64| all.push(KeyShare { key, share: value / self.total() });
+        for function in functions.iter().filter(|function| self.is_large(function.total)) {
+            add(key_of(function.node), function.total);
+            if self.is_large(function.self_value) {
+                add(key_of(function.node).self_value(), function.self_value);
+            }
+        }
+        for call in calls.values().filter(|call| self.is_large(call.total)) {
+            add(key_of(self.tree.parents()[call.node] as usize).call(key_of(call.node)), call.total);
+        }
+        all
+    }
+
+    fn sums_by_name(&self) -> Vec<Sum> {
+        let names = self.tree.name_ids();
+        let mut sums = vec![Sum::default(); self.tree.name_count()];
+        for (position, visit) in self.visits.iter().enumerate() {
+            self.add_to(&mut sums[names[visit.node] as usize], position);
+        }
+        sums
+    }
+
+    /// Returns the sums by the names of caller and callee. No call is larger than its callee, so small callees are
+    /// skipped.
+    fn sums_by_call(&self, functions: &[Sum]) -> HashMap<[u32; 2], Sum> {
+        let names = self.tree.name_ids();
+        let mut sums = HashMap::with_capacity(self.visits.len().min(USUAL_KEYS));
+        for (position, visit) in self.visits.iter().enumerate() {
+            let callee = names[visit.node];
+            if self.is_large(functions[callee as usize].total) {
+                let caller = names[self.tree.parents()[visit.node] as usize];
+                self.add_to(sums.entry([caller, callee]).or_default(), position);
+            }
+        }
+        sums
+    }
+
+    fn add_to(&self, sum: &mut Sum, position: usize) {
+        let Visit { node, end } = self.visits[position];
+        sum.node = node;
+        sum.self_value += self.self_values[node];
+        if position >= sum.counted_until {
+            sum.total += self.totals[node];
+            sum.counted_until = end;
         }
     }
-}
-
-/// Returns the total of each node, and the nodes that have one in the order of a depth-first walk, each with the size of its
-/// subtree. The root and truncated nodes are left out.
-fn walk(tree: &Tree, self_values: &[f64]) -> (Vec<f64>, Vec<(usize, usize)>) {
-    let parents = tree.parents();
-    let (mut totals, mut sizes) = (self_values.to_vec(), vec![0; parents.len()]);
-    for node in (1..parents.len()).rev() {
-        let parent = parents[node] as usize;
-        totals[parent] += totals[node];
-        sizes[node] += usize::from(totals[node] > 0.0 && !tree.is_cut(node as u32));
-        sizes[parent] += sizes[node];
-    }
-    // The position of the next child of each node.
-    let (mut walk, mut next) = (vec![(0, 0); sizes[0]], vec![0; parents.len()]);
-    for node in (1..parents.len()).filter(|node| sizes[*node] > 0) {
-        let position = next[parents[node] as usize];
-        (next[parents[node] as usize], next[node], walk[position]) =
-            (position + sizes[node], position + 1, (node, sizes[node]));
-    }
-    (totals, walk)
 }
 
 #[cfg(test)]
@@ -225,7 +304,8 @@ mod tests {
             let caller = callers.split_whitespace().fold(0, |node, name| merger.add_child(node, name, 0));
             merger.add_child(caller, leaf, value);
         }
-        let (tree, [a, b, c]) = (merger.finish(), ["a", "b", "c"].map(Key::total));
+        let tree = merger.finish();
+        let [a, b, c] = ["a", "b", "c"].map(Key::total);
         let eighths = |cell: &FunctionShares| {
             [a, b, c, a.self_value(), a.call(b), b.call(a)].map(|k| cell.share(&[k]).value * cell.total)
         };

@@ -1,4 +1,13 @@
-//! Turns leaks into findings, with their start, their version and their end.
+//! Turns leaks into findings: one for each function, however many processes have it.
+//!
+//! | fact | comes from |
+//! |---|---|
+//! | size and instances | the latest process with the leak |
+//! | start and version | the earliest one. If it leaks from its start, the processes before it decide |
+//! | end | a rollback, or a later process without the leak |
+//!
+//! A restart frees the memory and ends nothing. If versions 2 and 3 leak and 1 and 4 do not, the finding names 2, and
+//! ends with the last process of 3.
 
 use std::collections::BTreeSet;
 
@@ -14,58 +23,78 @@ use crate::finding::{Evidence, Finding, LeakEvidence};
 use crate::fleet::{Fleet, VersionSpan};
 use crate::function_shares::Key;
 use crate::history::{History, HistoryScope};
-use crate::leaks::{Leak, LeakReading, Process, leaking};
+use crate::leaks::{self, Leak, LeakInProcess, LeakReading, Process, leaks_of};
 use crate::levels::GaugeReadings;
-use crate::lives::{Demands, MIN_LIFE_MS, Ranker};
+use crate::lives::{Criteria, Instance, MIN_LIFE_MS, Ranker};
 use crate::onset::{Onset, onset};
 use crate::reader::Reader;
 
 /// Maximum number of earlier processes through which a leak is followed.
 const MAX_TRACED: usize = 8;
 
+enum Start {
+    At(i64),
+    /// The index of the first span that has the leak.
+    WithSpan(usize),
+}
+
 pub(crate) async fn regressions<H: History>(
     reader: &mut Reader<'_, H>,
     fleet: &Fleet,
 ) -> Result<Detection<H::Error>, H::Error> {
-    let history = reader.history;
-    let ranker = Ranker { history, measure: reader.measure, fleet, demands: Demands::FINDING };
+    let ranker = Ranker { history: reader.history, measure: reader.measure, fleet, criteria: Criteria::FINDING };
     let ranked = ranker.rank().await?;
     let mut processes: Vec<Process> = Vec::new();
-    let mut functions: BTreeSet<String> = BTreeSet::new();
     for life in ranker.choose(&ranked).await? {
-        if let Some((process, _)) = Process::read(&ranker, life).await? {
-            functions.extend(process.leaks.iter().map(|leak| leak.function.clone()));
-            processes.push(process);
-        }
+        let levels = GaugeReadings::read(ranker.history, None, &life.timeline, &life.scope).await?;
+        processes.extend(leaks::search(&ranker, life, levels).await?.map(|searched| searched.process));
     }
+    let functions = BTreeSet::from_iter(processes.iter().flat_map(|it| &it.leaks).map(|leak| &leak.function));
     let is_caller = |function: &String| processes.iter().any(|it| it.common_caller.as_ref() == Some(function));
-    let (callers, others): (Vec<String>, Vec<String>) = functions.into_iter().partition(is_caller);
+    // The common callers come first, so that their parts give no further findings.
+    let (callers, others): (Vec<&String>, Vec<&String>) = functions.into_iter().partition(|it| is_caller(it));
     let mut found: Vec<Finding> = Vec::new();
-    for function in callers.iter().chain(&others) {
-        let mut leaks = leaking(&processes, function);
+    for function in callers.into_iter().chain(others) {
+        let mut leaks = leaks_of(&processes, function);
         if !is_caller(function) {
-            leaks.retain(|(_, leak)| !found.iter().any(|caller| is_part_of(leak, caller, &processes)));
+            leaks.retain(|one| !found.iter().any(|caller| is_part_of(one.leak, caller, &processes)));
         }
-        drop_those_of_load(history, fleet, &mut leaks).await?;
-        let Some(&(first, earliest)) = leaks.first() else { continue };
-        leaks.sort_by_key(|(process, leak)| (process.life.scope.until_ms, leak.ramp.growth() as i64));
-        let (last, latest) = leaks[leaks.len() - 1];
-        let last_span = &fleet.spans[last.life.span];
-        let affected = extent(history, &ranked, last, latest).await?;
-        let mut finding = describe(reader, fleet, last, latest, affected).await?;
-        trace_back(reader, &ranker, first, earliest, &mut finding).await?;
-        if finding.version.is_some() && is_rolled_back(fleet, &fleet.spans[first.life.span], last_span) {
-            finding.ended_ms = Some(last_span.until_ms);
-        } else if fleet.continues_after(last.life.scope.until_ms) {
-            finding.ended_ms = time_of_fix(history, &processes, last, latest).await?;
-        }
-        found.push(finding);
+        drop_those_of_load(ranker.history, fleet, &mut leaks).await?;
+        found.extend(finding(reader, &ranker, &ranked, &processes, &leaks).await?);
     }
     let sufficiency = if processes.is_empty() { Sufficiency::TooShort } else { Sufficiency::Enough };
     Ok(Detection::of(found, sufficiency))
 }
 
-/// One process can show a part of a leak whose common caller another one shows. A much larger leak is no such part.
+/// Returns the finding of the leaks of one function, which are sorted by the start of their processes.
+async fn finding<H: History>(
+    reader: &mut Reader<'_, H>,
+    ranker: &Ranker<'_, H>,
+    ranked: &[Instance],
+    processes: &[Process],
+    leaks: &[LeakInProcess<'_>],
+) -> Result<Option<Finding>, H::Error> {
+    let fleet = ranker.fleet;
+    let Some(&earliest) = leaks.first() else { return Ok(None) };
+    let latest = leaks.iter().max_by_key(|one| (one.process.life.scope.until_ms, one.leak.ramp.growth() as i64));
+    let latest = *latest.unwrap_or(&earliest);
+    let affected = extent(ranker.history, ranked, latest).await?;
+    let mut finding = describe(reader, fleet, latest, affected).await?;
+    match start_of_leak(ranker, earliest).await? {
+        Start::At(time_ms) => finding.since_ms = time_ms,
+        Start::WithSpan(span) => attribute_to_span(reader, fleet, &fleet.spans[span], &mut finding).await?,
+    }
+    let last_span = &fleet.spans[latest.process.life.span];
+    if finding.version.is_some() && is_rolled_back(fleet, &fleet.spans[earliest.process.life.span], last_span) {
+        finding.ended_ms = Some(last_span.until_ms);
+    } else if fleet.continues_after(latest.process.life.scope.until_ms) {
+        finding.ended_ms = time_of_fix(ranker.history, processes, latest).await?;
+    }
+    Ok(Some(finding))
+}
+
+/// One process can show a part of a leak whose common caller another one shows. A leak of more than twice the
+/// cost of that caller is no such part.
 fn is_part_of(leak: &Leak, caller: &Finding, processes: &[Process]) -> bool {
     let mut with_caller = processes.iter().filter(|it| it.common_caller.as_ref() == Some(&caller.function));
     leak.ramp.growth() <= 2.0 * caller.cost && with_caller.any(|process| process.parts.contains(&leak.function))
@@ -75,13 +104,13 @@ fn is_part_of(leak: &Leak, caller: &Finding, processes: &[Process]) -> bool {
 async fn drop_those_of_load<H: History>(
     history: &H,
     fleet: &Fleet,
-    leaks: &mut Vec<(&Process, &Leak)>,
+    leaks: &mut Vec<LeakInProcess<'_>>,
 ) -> Result<(), H::Error> {
     let whole = HistoryScope::all(fleet.whole.from_ms, fleet.whole.until_ms);
-    let brief = leaks.iter().copied().find(|(process, _)| process.life.scope.length() + HOUR_MS < whole.length());
-    if let Some((process, _)) = brief {
+    let brief = leaks.iter().find(|one| one.process.life.scope.length() + HOUR_MS < whole.length());
+    if let Some(&LeakInProcess { process, .. }) = brief {
         let service = GaugeReadings::read(history, process.common_caller.as_deref(), fleet, &whole).await?;
-        leaks.retain(|(_, leak)| !leak.is_given_back(&service));
+        leaks.retain(|one| !one.leak.is_given_back(&service));
     }
     Ok(())
 }
@@ -97,11 +126,11 @@ fn is_rolled_back(fleet: &Fleet, first: &VersionSpan, last: &VersionSpan) -> boo
 async fn time_of_fix<H: History>(
     history: &H,
     processes: &[Process],
-    last: &Process,
-    leak: &Leak,
+    LeakInProcess { process: last, leak }: LeakInProcess<'_>,
 ) -> Result<Option<i64>, H::Error> {
     let mut until_ms = last.life.scope.until_ms;
     for Process { life, .. } in processes {
+        // During a rollout, a later process starts before the last one ends.
         if life.scope.from_ms + HOUR_MS >= until_ms && life.scope.until_ms > until_ms {
             match onset(history, last.common_caller.as_deref(), life, leak, life.scope.until_ms).await? {
                 Some(Onset::Absent) => return Ok(Some(until_ms)),
@@ -113,51 +142,46 @@ async fn time_of_fix<H: History>(
     Ok(None)
 }
 
-/// Sets the start and the version of a leak. If a process has it from its start, the processes before it decide.
-async fn trace_back<H: History>(
-    reader: &mut Reader<'_, H>,
-    ranker: &Ranker<'_, H>,
-    Process { life, common_caller, .. }: &Process,
-    leak: &Leak,
-    finding: &mut Finding,
-) -> Result<(), H::Error> {
-    let fleet = ranker.fleet;
-    let ramp = leak.ramp;
-    finding.since_ms = ramp.start_ms as i64;
-    match onset(ranker.history, common_caller.as_deref(), life, leak, finding.since_ms).await? {
-        Some(Onset::At(time_ms)) => {
-            finding.since_ms = time_ms;
-            return Ok(());
-        }
-        Some(Onset::Absent) | None if ramp.first_cell > 1 => return Ok(()),
-        _ => finding.since_ms = life.scope.from_ms,
+/// Finds the start of a leak from the earliest process in which it was found.
+async fn start_of_leak<H: History>(ranker: &Ranker<'_, H>, earliest: LeakInProcess<'_>) -> Result<Start, H::Error> {
+    let LeakInProcess { process, leak } = earliest;
+    let ramp_ms = leak.ramp.start_ms as i64;
+    match onset(ranker.history, process.common_caller.as_deref(), &process.life, leak, ramp_ms).await? {
+        Some(Onset::At(time_ms)) => Ok(Start::At(time_ms)),
+        Some(Onset::Absent) | None if leak.ramp.first_cell > 1 => Ok(Start::At(ramp_ms)),
+        _ => start_in_earlier_processes(ranker, earliest).await,
     }
-    // The earliest span that has it, and the process whose predecessor is read next.
-    let (mut span, mut later) = (life.span, life.clone());
+}
+
+/// Goes back from a process that leaks from its start, until one of its predecessors lacks the leak.
+async fn start_in_earlier_processes<H: History>(
+    ranker: &Ranker<'_, H>,
+    LeakInProcess { process, leak }: LeakInProcess<'_>,
+) -> Result<Start, H::Error> {
+    // The span and the start of the earliest process that has the leak.
+    let mut span = process.life.span;
+    let mut since_ms = process.life.scope.from_ms;
+    let mut later = process.life.clone();
     for _ in 0..MAX_TRACED {
-        let Some(earlier) = ranker.previous(&later).await? else {
-            return blame(reader, fleet, &fleet.spans[span], finding).await;
-        };
-        match onset(ranker.history, common_caller.as_deref(), &earlier, leak, earlier.scope.until_ms).await? {
-            Some(Onset::Earlier) => (span, finding.since_ms) = (earlier.span, earlier.scope.from_ms),
-            Some(Onset::At(time_ms)) => {
-                finding.since_ms = time_ms;
-                break;
+        let Some(earlier) = ranker.previous(&later).await? else { return Ok(Start::WithSpan(span)) };
+        match onset(ranker.history, process.common_caller.as_deref(), &earlier, leak, earlier.scope.until_ms).await? {
+            Some(Onset::Earlier) => {
+                span = earlier.span;
+                since_ms = earlier.scope.from_ms;
             }
-            Some(Onset::Absent) if earlier.span != span => {
-                return blame(reader, fleet, &fleet.spans[span], finding).await;
-            }
+            Some(Onset::At(time_ms)) => return Ok(Start::At(time_ms)),
+            Some(Onset::Absent) if earlier.span != span => return Ok(Start::WithSpan(span)),
             // The version ran without it.
             Some(Onset::Absent) if earlier.scope.length() >= MIN_LIFE_MS => break,
             Some(Onset::Absent) | None => {}
         }
         later = earlier;
     }
-    Ok(())
+    Ok(Start::At(since_ms))
 }
 
 /// Records that a leak began with a span. Its version is the cause, unless the data begins with it.
-async fn blame<H: History>(
+async fn attribute_to_span<H: History>(
     reader: &mut Reader<'_, H>,
     fleet: &Fleet,
     span: &VersionSpan,
@@ -165,18 +189,20 @@ async fn blame<H: History>(
 ) -> Result<(), H::Error> {
     finding.since_ms = start_of(reader, fleet, span).await?;
     if let Some(old) = fleet.predecessor(span) {
-        (finding.version, finding.previous_version) = (span.name(), span.name().and(fleet.spans[old].name()));
+        finding.version = span.name();
+        finding.previous_version = span.name().and(fleet.spans[old].name());
     }
     Ok(())
 }
 
+/// Returns a finding with the size of a leak, and without a version or an end.
 async fn describe<H: History>(
     reader: &mut Reader<'_, H>,
     fleet: &Fleet,
-    Process { life, .. }: &Process,
-    leak: &Leak,
+    LeakInProcess { process, leak }: LeakInProcess<'_>,
     extent: AffectedInstances,
 ) -> Result<Finding, H::Error> {
+    let life = &process.life;
     let before = share_of(reader, leak, &leak.before).await?;
     let after = share_of(reader, leak, &leak.after).await?;
     let end = &leak.after.scope;

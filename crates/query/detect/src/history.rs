@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 pub trait History: Sync {
     type Error: Send;
 
-    /// Two trees did not fit into the memory of a comparison, so a regression may be missed.
+    /// Is called if two trees did not fit into the memory of a comparison, so a regression may be missed.
     fn note_truncation(&self) {}
 
     /// Returns the rate or level of each version, in at most 2,000 steps of whole minutes. Profiles without a version
@@ -46,15 +46,16 @@ pub trait History: Sync {
         scopes: &[HistoryScope],
     ) -> impl Future<Output = Result<Vec<Vec<InstanceSpan>>, Self::Error>> + Send;
 
-    /// Calls `each` with the sum of the profiles that start in each scope, in order. One call is much cheaper than one for
-    /// each scope.
+    /// Calls `each` with the sum of the profiles that start in each scope, in order. One call is much cheaper than one
+    /// for each scope.
     fn trees(
         &self,
         scopes: &[HistoryScope],
         each: impl FnMut(Tree) + Send,
     ) -> impl Future<Output = Result<(), Self::Error>> + Send;
 
-    /// Like [`History::trees`], with the origins of the frames, which cost more to read. By default, the names decide them.
+    /// Like [`History::trees`], with the origins of the frames, which cost more to read. By default, the names decide
+    /// them.
     fn trees_with_origins(
         &self,
         scopes: &[HistoryScope],
@@ -64,6 +65,7 @@ pub trait History: Sync {
     }
 }
 
+/// The name of each instance, with the timelines of its versions.
 pub type InstanceTimelines = Vec<(String, Vec<VersionSeries>)>;
 
 /// A part of a history. `None` selects all versions or instances, and an empty name those without the label.
@@ -90,6 +92,7 @@ impl HistoryScope {
         HistoryScope { from_ms, until_ms, ..self.clone() }
     }
 
+    /// Returns the milliseconds of the time range.
     pub(crate) fn length(&self) -> i64 {
         self.until_ms - self.from_ms
     }
@@ -101,6 +104,7 @@ impl HistoryScope {
     }
 }
 
+/// The timeline of one version.
 #[derive(Debug, Clone, PartialEq)]
 pub struct VersionSeries {
     pub version: String,
@@ -134,6 +138,7 @@ pub(crate) fn highest<'a>(points: impl Iterator<Item = &'a LoadPoint>) -> Vec<Lo
     values.into_iter().map(|(time_ms, value)| LoadPoint { time_ms, value, instances: 1.0 }).collect()
 }
 
+/// The times of the first and the last profile of an instance.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct InstanceSpan {
     pub name: String,

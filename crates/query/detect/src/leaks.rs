@@ -1,26 +1,32 @@
-//! Finds the functions whose level keeps growing, such as leaked memory.
+//! Finds the leaks of one process: the [places](crate::places) whose level keeps growing.
 //!
-//! A restart frees the memory, so the mean of a fleet can be flat. The search therefore follows single processes.
+//! A restart frees the memory, so the mean of a fleet can be flat. The search therefore follows single lives:
+//!
+//! 1. [`growing`] tests each place in the whole life.
+//! 2. If that finds nothing, it tests ever shorter ends of the life, for a leak that began recently.
+//! 3. If the total has grown by more than the largest leak explains, the growth may be spread over many places, as when
+//!    one cache holds objects of twenty constructors. The life is then searched again with their
+//!    [common caller](crate::common_caller) as one place.
 
-use flamestore_compare::heap_period;
+mod growing;
 
-use crate::history::{History, HistoryScope, ValueMeaning};
+use crate::common_caller::{MOST, common_caller};
+use crate::history::{History, HistoryScope};
 use crate::levels::{GaugeReading, GaugeReadings};
-use crate::lives::{Demands, MIN_FAST_LIFE_MS, MIN_LIFE_MS, ProcessLifetime, Ranker, ends, fast_growth};
+use crate::lives::{Criteria, ProcessLifetime, Ranker, suffixes};
 use crate::places::Neighbour;
 use crate::ramp::{Ramp, peak_before_fall};
-use crate::spread::{MOST, common_caller};
-use crate::statistics::median;
+pub(crate) use growing::is_unchanged;
+use growing::leaks_in;
 
-/// A leak has grown by this many samples: 10 MiB in samples of 512 KiB, or 20 of a gauge that counts, such as
-/// goroutines. A few long-lived objects can arrive evenly by chance, and would look like a steady growth.
-const MIN_SAMPLES: f64 = 20.0;
 /// For a finding, a function grows faster than the rest of its process by at least this factor. If the morning's
 /// traffic adds 30 % to all memory, a function that has also gained 30 % is no leak.
 const MIN_OUTGROWTH: f64 = 1.25;
-/// A leak that is found only in the last part of a life begins after this many cells of that part.
+/// A leak that is found only in an end of a life must begin after this many cells of it. The last hours of a daily wave
+/// rise from their first cell on.
 const MIN_FLAT_CELLS: usize = 3;
-/// A place with this part of a spread growth belongs to it, also if it grows unevenly, as when a compiler inlines it at times.
+/// A place with this part of a spread growth belongs to it, also if it grows unevenly, as when a compiler inlines it at
+/// times.
 const MIN_PART: f64 = 0.1;
 
 /// A life whose stacks were read.
@@ -33,11 +39,18 @@ pub(crate) struct Process {
     pub(crate) parts: Vec<String>,
 }
 
+/// A process with the levels of its whole life. These are large, so callers keep them only if they need them.
+pub(crate) struct SearchedProcess {
+    pub(crate) process: Process,
+    pub(crate) levels: GaugeReadings,
+}
+
 /// A place that keeps growing in a life.
 pub(crate) struct Leak {
     pub(crate) function: String,
     pub(crate) neighbour: Neighbour,
     pub(crate) ramp: Ramp,
+    /// The cell before the ramp, and the last one.
     pub(crate) before: LeakReading,
     pub(crate) after: LeakReading,
 }
@@ -49,59 +62,111 @@ pub(crate) struct LeakReading {
     pub(crate) total: f64,
 }
 
-impl LeakReading {
-    fn of(level: &GaugeReading, function: &str) -> LeakReading {
-        LeakReading { scope: level.scope.clone(), held: level.places.amount(function), total: level.value }
-    }
+#[derive(Clone, Copy)]
+pub(crate) struct LeakInProcess<'a> {
+    pub(crate) process: &'a Process,
+    pub(crate) leak: &'a Leak,
 }
 
-impl Process {
-    /// Also returns the levels of the whole life. Returns `None` if it has too few profiles.
-    pub(crate) async fn read<H: History>(
-        ranker: &Ranker<'_, H>,
-        life: ProcessLifetime,
-    ) -> Result<Option<(Process, GaugeReadings)>, H::Error> {
-        let whole = GaugeReadings::read(ranker.history, None, &life.timeline, &life.scope).await?;
-        Process::of(ranker, life, whole).await
+/// Searches a life. `levels` has all its [cells](crate::levels::cells). Returns `None` if they are too few.
+pub(crate) async fn search<H: History>(
+    ranker: &Ranker<'_, H>,
+    life: ProcessLifetime,
+    levels: GaugeReadings,
+) -> Result<Option<SearchedProcess>, H::Error> {
+    if !Ramp::has_enough(levels.cells.len()) {
+        return Ok(None);
     }
+    let leaks = leaks_of_life(ranker, None, &life, &levels).await?;
+    // A single place that has most of the growth is the better answer.
+    let min_spread = leaks.iter().map(|leak| leak.ramp.growth()).fold(0.0, f64::max) / MOST;
+    if let Some(caller) = caller_of_growth(ranker, &levels, &leaks, min_spread).await? {
+        let joined = GaugeReadings::read(ranker.history, Some(&caller), &life.timeline, &life.scope).await?;
+        let found = leaks_of_life(ranker, Some(&caller), &life, &joined).await?;
+        if let Some(spread) = found.iter().find(|leak| leak.function == caller && leak.ramp.growth() > min_spread) {
+            let mut parts = Vec::from_iter(leaks.into_iter().map(|leak| leak.function));
+            parts.extend(absorbed_places(&levels, &joined, MIN_PART * spread.ramp.growth()));
+            parts.retain(|part| found.iter().all(|leak| leak.function != *part));
+            let process = Process { life, common_caller: Some(caller), leaks: found, parts };
+            return Ok(Some(SearchedProcess { process, levels: joined }));
+        }
+    }
+    Ok(Some(SearchedProcess { process: Process { life, common_caller: None, leaks, parts: Vec::new() }, levels }))
+}
 
-    /// The same if the [cells](crate::levels::cells) of the whole life are read already.
-    pub(crate) async fn of<H: History>(
-        ranker: &Ranker<'_, H>,
-        life: ProcessLifetime,
-        mut whole: GaugeReadings,
-    ) -> Result<Option<(Process, GaugeReadings)>, H::Error> {
-        if !Ramp::has_enough(whole.0.len()) {
-            return Ok(None);
+/// Searches a whole life, and then its ends.
+async fn leaks_of_life<H: History>(
+    ranker: &Ranker<'_, H>,
+    common_caller: Option<&str>,
+    life: &ProcessLifetime,
+    whole: &GaugeReadings,
+) -> Result<Vec<Leak>, H::Error> {
+    let mut leaks = leaks_in(whole, ranker.measure, ranker.criteria);
+    let candidates = places_that_end_high(whole, ranker.criteria);
+    for suffix in suffixes(&life.scope, life.is_fast).into_iter().skip(1) {
+        if !leaks.is_empty() || candidates.is_empty() {
+            break;
         }
-        let mut leaks = leaks_of_life(ranker, None, &life, &whole).await?;
-        let min_spread = leaks.iter().map(|leak| leak.ramp.growth()).fold(0.0, f64::max) / MOST;
-        let lowest = whole.0.iter().map(|level| level.value).fold(f64::INFINITY, f64::min);
-        let last = &whole.0[whole.0.len() - 1];
-        let mut candidate = None;
-        if last.value - lowest > min_spread.max(ranker.demands.min_growth * lowest) {
-            let scopes = [whole.0[0].scope.clone(), last.scope.clone()];
-            let caller = common_caller(ranker.history, scopes, ranker.demands.min_growth / 2.0).await?;
-            // Leaks in several own functions say more than the framework above them.
-            let has_own_place = leaks.iter().any(|leak| last.places.is_own_code(&leak.function));
-            candidate = caller.filter(|it| it.is_own || !has_own_place).map(|it| it.function);
-        }
-        let mut parts = Vec::new();
-        let mut common_caller = None;
-        if let Some(caller) = candidate {
-            let joined = GaugeReadings::read(ranker.history, Some(&caller), &life.timeline, &life.scope).await?;
-            let found = leaks_of_life(ranker, Some(&caller), &life, &joined).await?;
-            if let Some(spread) = found.iter().find(|leak| leak.function == caller && leak.ramp.growth() > min_spread) {
-                parts.extend(leaks.into_iter().map(|leak| leak.function));
-                parts.extend(joined_places(&whole, &joined, MIN_PART * spread.ramp.growth()));
-                parts.retain(|part| found.iter().all(|leak| leak.function != *part));
-                leaks = found;
-                whole = joined;
-                common_caller = Some(caller);
-            }
-        }
-        Ok(Some((Process { life, common_caller, leaks, parts }, whole)))
+        let levels = GaugeReadings::read(ranker.history, common_caller, &life.timeline, &suffix).await?;
+        leaks = leaks_in(&levels, ranker.measure, ranker.criteria);
+        leaks.retain(|leak| {
+            leak.ramp.first_cell >= MIN_FLAT_CELLS && candidates.contains(&leak.function) && !leak.is_given_back(whole)
+        });
     }
+    Ok(leaks)
+}
+
+/// Returns the places that end above all their levels in the first two thirds, by half of the least growth.
+fn places_that_end_high(levels: &GaugeReadings, criteria: Criteria) -> Vec<String> {
+    let Some(last) = levels.cells.last() else { return Vec::new() };
+    let earlier = &levels.cells[..levels.cells.len() * 2 / 3];
+    let mut found = Vec::new();
+    for function in last.places.functions() {
+        let highest = earlier.iter().map(|cell| cell.places.amount(function)).fold(0.0, f64::max);
+        if last.places.amount(function) - highest >= criteria.min_growth / 2.0 * last.total {
+            found.push(function.to_owned());
+        }
+    }
+    found
+}
+
+/// Returns the common caller of the growth of a life, if its total has grown by more than `min_growth`.
+async fn caller_of_growth<H: History>(
+    ranker: &Ranker<'_, H>,
+    levels: &GaugeReadings,
+    leaks: &[Leak],
+    min_growth: f64,
+) -> Result<Option<String>, H::Error> {
+    let [first, .., last] = &levels.cells[..] else { return Ok(None) };
+    let lowest = levels.cells.iter().map(|cell| cell.total).fold(f64::INFINITY, f64::min);
+    let has_grown = last.total - lowest > min_growth.max(ranker.criteria.min_growth * lowest);
+    if !has_grown {
+        return Ok(None);
+    }
+    let scopes = [first.scope.clone(), last.scope.clone()];
+    let caller = common_caller(ranker.history, scopes, ranker.criteria.min_growth / 2.0).await?;
+    // Leaks in several own functions say more than the framework above them.
+    let has_own_place = leaks.iter().any(|leak| last.places.is_own_code(&leak.function));
+    Ok(caller.filter(|caller| caller.is_own || !has_own_place).map(|caller| caller.function))
+}
+
+/// Returns the places that have gained an amount, and that lose most of their level to the common caller in `joined`.
+fn absorbed_places(apart: &GaugeReadings, joined: &GaugeReadings, min_gain: f64) -> Vec<String> {
+    let [first, .., last] = &apart.cells[..] else { return Vec::new() };
+    let Some(last_joined) = joined.cells.last() else { return Vec::new() };
+    let grown = last.places.functions().filter(|it| last.places.amount(it) - first.places.amount(it) >= min_gain);
+    grown.filter(|it| last_joined.places.amount(it) < last.places.amount(it) / 2.0).map(str::to_owned).collect()
+}
+
+/// Returns the leaks of one function in some processes, in their order.
+pub(crate) fn leaks_of<'a>(processes: &'a [Process], function: &str) -> Vec<LeakInProcess<'a>> {
+    let mut found = Vec::new();
+    for process in processes {
+        if let Some(leak) = process.leaks.iter().find(|leak| leak.function == function) {
+            found.push(LeakInProcess { process, leak });
+        }
+    }
+    found
 }
 
 impl Leak {
@@ -113,6 +178,7 @@ impl Leak {
         self.peak_given_back(levels).is_some_and(|peak| self.after.held <= MIN_OUTGROWTH * peak)
     }
 
+    /// Returns whether its function has a gradual fall in some levels, as memory has that follows the load.
     pub(crate) fn is_given_back(&self, levels: &GaugeReadings) -> bool {
         self.peak_given_back(levels).is_some()
     }
@@ -122,169 +188,8 @@ impl Leak {
     }
 }
 
-/// Returns the places that have gained an amount, and that a common caller has taken over.
-fn joined_places(apart: &GaugeReadings, joined: &GaugeReadings, min_gain: f64) -> Vec<String> {
-    let ([first, .., last], [.., last_joined]) = (&apart.0[..], &joined.0[..]) else { return Vec::new() };
-    let is_part = |function: &&str| {
-        let held = last.places.amount(function);
-        held - first.places.amount(function) >= min_gain && last_joined.places.amount(function) < held / 2.0
-    };
-    last.places.functions().filter(is_part).map(str::to_owned).collect()
-}
-
-/// Returns the processes in which a function leaks, each with that leak.
-pub(crate) fn leaking<'p>(processes: &'p [Process], function: &str) -> Vec<(&'p Process, &'p Leak)> {
-    let mut found = Vec::new();
-    for process in processes {
-        if let Some(leak) = process.leaks.iter().find(|leak| leak.function == function) {
-            found.push((process, leak));
-        }
-    }
-    found
-}
-
-/// Searches a whole life, and then its last parts.
-async fn leaks_of_life<H: History>(
-    ranker: &Ranker<'_, H>,
-    common_caller: Option<&str>,
-    life: &ProcessLifetime,
-    whole: &GaugeReadings,
-) -> Result<Vec<Leak>, H::Error> {
-    let mut leaks = leaks_in(whole, ranker.measure, ranker.demands);
-    let recent = ending_high(whole, ranker.demands);
-    for scope in ends(&life.scope, life.is_fast).into_iter().skip(1) {
-        if !leaks.is_empty() || recent.is_empty() {
-            break;
-        }
-        let end = GaugeReadings::read(ranker.history, common_caller, &life.timeline, &scope).await?;
-        leaks = leaks_in(&end, ranker.measure, ranker.demands);
-        leaks.retain(|leak| {
-            leak.ramp.first_cell >= MIN_FLAT_CELLS && recent.contains(&leak.function) && !leak.is_given_back(whole)
-        });
-    }
-    Ok(leaks)
-}
-
-/// Returns the growth of the smallest leak.
-fn min_amount(measure: ValueMeaning) -> f64 {
-    MIN_SAMPLES * measure.unit_bytes.map_or(1.0, |bytes| heap_period(bytes, measure.period))
-}
-
-/// Returns whether neither the total of a life nor any place has changed by half of the smallest leak, from its first
-/// cell to its last. A fall counts too, because less load can hide a leak. The list of growth skips such a life if it
-/// ended before the last day.
-pub(crate) fn is_unchanged(ends: &GaugeReadings, measure: ValueMeaning, demands: Demands) -> bool {
-    let [first, last] = &ends.0[..] else { return false };
-    let max_change = min_amount(measure).max(demands.min_growth * first.value) / 2.0;
-    let mut functions = first.places.functions().chain(last.places.functions());
-    (last.value - first.value).abs() < max_change
-        && functions.all(|function| (last.places.amount(function) - first.places.amount(function)).abs() < max_change)
-}
-
-fn leaks_in(levels: &GaugeReadings, measure: ValueMeaning, demands: Demands) -> Vec<Leak> {
-    let Some(last) = levels.0.last() else { return Vec::new() };
-    let min_amount = min_amount(measure);
-    let min_held = min_amount.max(demands.min_growth / 2.0 * last.value);
-    let large: Vec<&str> = last.places.functions().filter(|it| last.places.amount(it) >= min_held).collect();
-    // The other stacks stand for the load. A second leak among them would hide the first.
-    let mut other_leaks = large.clone();
-    // Rising load looks like several slow leaks. That is too little for an alert, or if hardly anything has stayed.
-    if demands.is_for_alerts {
-        other_leaks.retain(|function| doubles(levels, function));
-    }
-    other_leaks.retain(|function| grows_steadily(levels, function));
-    if levels.without(&other_leaks).last().is_none_or(|rest| *rest < min_held) {
-        other_leaks.retain(|function| doubles(levels, function));
-    }
-    let mut leaks: Vec<Leak> = Vec::new();
-    for function in large {
-        let mut growing = other_leaks.clone();
-        if !growing.contains(&function) {
-            growing.push(function);
-        }
-        let rest = levels.without(&growing);
-        let Some(ramp) = Ramp::fit(&levels.of(function), &rest) else { continue };
-        if measure.unit_bytes.is_none() && has_few_samples(&levels.of(function)[ramp.first_cell..]) {
-            continue;
-        }
-        let first = &levels.0[ramp.first_cell.saturating_sub(1)];
-        let is_large = ramp.growth() >= min_amount.max(demands.min_growth * first.value);
-        if is_large && (!demands.is_for_alerts || outgrows(&ramp, &rest, demands)) {
-            leaks.push(Leak {
-                function: function.to_owned(),
-                neighbour: last.places.neighbour(function, &first.places),
-                ramp,
-                before: LeakReading::of(first, function),
-                after: LeakReading::of(last, function),
-            });
-        }
-    }
-    leaks.retain(|leak| !leak.is_given_back(levels));
-    if demands.is_for_alerts {
-        // Several functions can allocate the parts of one leaked object.
-        let growth: f64 = leaks.iter().map(|leak| leak.ramp.growth()).sum();
-        leaks.retain(|leak| {
-            let min_life =
-                if growth >= fast_growth(leak.before.total, measure) { MIN_FAST_LIFE_MS } else { MIN_LIFE_MS };
-            leak.ramp.duration() >= 0.8 * min_life as f64
-        });
-    }
-    leaks
-}
-
-/// One sample can stand for thousands of objects, so the unevenness of a rise must tell the number of samples.
-/// A count that also falls is left to the test for noise.
-fn has_few_samples(points: &[(f64, f64)]) -> bool {
-    let steps: Vec<f64> = points.windows(2).map(|pair| pair[1].1 - pair[0].1).collect();
-    let growth: f64 = steps.iter().sum();
-    let mean = growth / steps.len() as f64;
-    let squares: f64 = steps.iter().map(|step| (step - mean).powi(2)).sum();
-    growth.powi(2) < MIN_SAMPLES * squares && steps.iter().all(|step| *step > -mean / 2.0)
-}
-
-fn grows_steadily(levels: &GaugeReadings, function: &str) -> bool {
-    let points = levels.of(function);
-    let constant_load = vec![1.0; points.len()];
-    Ramp::fit(&points, &constant_load).is_some()
-}
-
-/// Several functions that grow at the same relative pace look like a rising load. So they give a finding only once they
-/// have doubled.
-fn doubles(levels: &GaugeReadings, function: &str) -> bool {
-    matches!(levels.of(function)[..], [(_, first), .., (_, last)] if last >= 2.0 * first)
-}
-
-/// Returns whether a place grows faster than the rest of its process, or doubles while it is nearly all of that.
-fn outgrows(ramp: &Ramp, rest: &[f64], demands: Demands) -> bool {
-    let level_from = |at: usize| median(rest[at..at + 3].iter().copied()).unwrap_or(0.0);
-    let early = level_from(ramp.first_cell);
-    let late = level_from(rest.len() - 3);
-    let is_alone = early < demands.min_growth * (ramp.base + ramp.growth()) && ramp.growth() >= ramp.base;
-    is_alone || (ramp.base + ramp.growth()) * early >= MIN_OUTGROWTH * ramp.base * late.max(early)
-}
-
-/// Returns the places that end clearly above all their levels in the first two thirds.
-fn ending_high(levels: &GaugeReadings, demands: Demands) -> Vec<String> {
-    let Some(last) = levels.0.last() else { return Vec::new() };
-    let earlier = &levels.0[..levels.0.len() * 2 / 3];
-    let mut found = Vec::new();
-    for function in last.places.functions() {
-        let highest = earlier.iter().map(|level| level.places.amount(function)).fold(0.0, f64::max);
-        if last.places.amount(function) - highest >= demands.min_growth / 2.0 * last.value {
-            found.push(function.to_owned());
-        }
-    }
-    found
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn six_large_steps_are_few_samples_and_an_even_rise_is_not() {
-        let stairs = |width: u32| Vec::from_iter((0..20_u32).map(|at| (f64::from(at), f64::from(at / width * 32_768))));
-        assert!(has_few_samples(&stairs(3)));
-        assert!(!has_few_samples(&stairs(1)));
+impl LeakReading {
+    fn of(cell: &GaugeReading, function: &str) -> LeakReading {
+        LeakReading { scope: cell.scope.clone(), held: cell.places.amount(function), total: cell.total }
     }
 }

@@ -1,4 +1,7 @@
 //! The memory or the threads that each place holds over time, in a process or in a service.
+//!
+//! A time is divided into up to 20 cells. The tree of a cell gives the shares of the places, and the timeline gives the
+//! level of an instance: a place with 25 % of the tree holds 100 MiB if an instance has 400.
 
 use flamestore_flamegraph::Tree;
 use flamestore_model::time::MINUTE_MS;
@@ -7,23 +10,33 @@ use crate::fleet::Fleet;
 use crate::history::{History, HistoryScope};
 use crate::places::AmountsByPlace;
 use crate::reader::by_function;
+use crate::trend::Level;
 
 /// Maximum number of cells that a time is divided into.
 const CELLS: i64 = 20;
 
+/// The levels in one cell.
 #[derive(Debug)]
 pub(crate) struct GaugeReading {
     pub(crate) scope: HistoryScope,
     pub(crate) places: AmountsByPlace,
     /// The level of an instance.
-    pub(crate) value: f64,
+    pub(crate) total: f64,
     /// The middle of its data, which a gap moves.
     centre_ms: f64,
 }
 
-/// The cells that have data, by their time.
-#[derive(Debug)]
-pub(crate) struct GaugeReadings(pub(crate) Vec<GaugeReading>);
+#[derive(Debug, Default)]
+pub(crate) struct GaugeReadings {
+    /// Those that have data, by their time.
+    pub(crate) cells: Vec<GaugeReading>,
+}
+
+/// The cells to read of one process, with the timeline that has its totals.
+pub(crate) struct Cells<'a> {
+    pub(crate) timeline: &'a Fleet,
+    pub(crate) scopes: Vec<HistoryScope>,
+}
 
 /// Returns the shortest time that has both a point and a profile. One profile can fill several points.
 pub(crate) fn resolution(timeline: &Fleet) -> i64 {
@@ -31,12 +44,12 @@ pub(crate) fn resolution(timeline: &Fleet) -> i64 {
 }
 
 /// Divides a time at the points of its timeline.
-pub(crate) fn cells(timeline: &Fleet, scope: &HistoryScope) -> Vec<HistoryScope> {
+pub(crate) fn cells<'a>(timeline: &'a Fleet, scope: &HistoryScope) -> Cells<'a> {
     let step_ms = resolution(timeline);
     let steps = scope.length() / step_ms;
     let count = steps.min(CELLS);
     let limit = |n: i64| scope.from_ms + steps * n / count * step_ms;
-    (0..count).map(|n| scope.during(limit(n), limit(n + 1))).collect()
+    Cells { timeline, scopes: (0..count).map(|n| scope.during(limit(n), limit(n + 1))).collect() }
 }
 
 impl GaugeReadings {
@@ -46,52 +59,52 @@ impl GaugeReadings {
         timeline: &Fleet,
         scope: &HistoryScope,
     ) -> Result<GaugeReadings, H::Error> {
-        GaugeReadings::read_parts(history, common_caller, timeline, &cells(timeline, scope)).await
+        GaugeReadings::read_cells(history, common_caller, cells(timeline, scope)).await
     }
 
-    pub(crate) async fn read_parts<H: History>(
+    pub(crate) async fn read_cells<H: History>(
         history: &H,
         common_caller: Option<&str>,
-        timeline: &Fleet,
-        parts: &[HistoryScope],
+        cells: Cells<'_>,
     ) -> Result<GaugeReadings, H::Error> {
-        let mut found = GaugeReadings::read_each(history, common_caller, &[(timeline, parts.to_vec())]).await?;
-        Ok(found.remove(0))
+        Ok(GaugeReadings::read_each(history, common_caller, &[cells]).await?.remove(0))
     }
 
     /// Reads the cells of several processes with one read.
     pub(crate) async fn read_each<H: History>(
         history: &H,
         common_caller: Option<&str>,
-        processes: &[(&Fleet, Vec<HistoryScope>)],
+        processes: &[Cells<'_>],
     ) -> Result<Vec<GaugeReadings>, H::Error> {
-        // The first tree decides the main package, and a leaking one may be the largest only at the end.
-        let latest_first = processes
-            .iter()
-            .enumerate()
-            .flat_map(|(at, (_, parts))| parts.iter().rev().map(move |part| (at, part.clone())));
-        let (owners, scopes): (Vec<usize>, Vec<HistoryScope>) = latest_first.unzip();
-        let mut found = Vec::from_iter(processes.iter().map(|_| GaugeReadings(Vec::new())));
+        // The latest cell is read first. The first tree decides the main package, and a leaking one may be the largest
+        // only at the end.
+        let mut scopes = Vec::new();
+        let mut owners = Vec::new();
+        for (at, cells) in processes.iter().enumerate() {
+            scopes.extend(cells.scopes.iter().rev().cloned());
+            owners.resize(scopes.len(), at);
+        }
+        let mut found = Vec::from_iter(processes.iter().map(|_| GaugeReadings::default()));
         let mut unread = owners.into_iter().zip(&scopes);
         let add = |tree: Tree| {
             if let Some((at, scope)) = unread.next() {
-                found[at].0.extend(GaugeReading::from_tree(tree, common_caller, processes[at].0, scope));
+                found[at].cells.extend(GaugeReading::from_tree(tree, common_caller, processes[at].timeline, scope));
             }
         };
         history.trees_with_origins(&scopes, add).await?;
-        found.iter_mut().for_each(|readings| readings.0.reverse());
+        found.iter_mut().for_each(|readings| readings.cells.reverse());
         Ok(found)
     }
 
-    /// Returns the time and the level of a place in each cell.
-    pub(crate) fn of(&self, function: &str) -> Vec<(f64, f64)> {
-        self.0.iter().map(|level| (level.centre_ms, level.places.amount(function))).collect()
+    /// Returns the level of a place in each cell.
+    pub(crate) fn of(&self, function: &str) -> Vec<Level> {
+        self.cells.iter().map(|cell| Level { time_ms: cell.centre_ms, value: cell.places.amount(function) }).collect()
     }
 
     /// Returns the level of all other stacks in each cell.
     pub(crate) fn without(&self, functions: &[&str]) -> Vec<f64> {
-        let held = |level: &GaugeReading| functions.iter().map(|function| level.places.amount(function)).sum::<f64>();
-        self.0.iter().map(|level| (level.value - held(level)).round().max(0.0)).collect()
+        let held = |cell: &GaugeReading| functions.iter().map(|function| cell.places.amount(function)).sum::<f64>();
+        self.cells.iter().map(|cell| (cell.total - held(cell)).round().max(0.0)).collect()
     }
 }
 
@@ -102,16 +115,16 @@ impl GaugeReading {
         timeline: &Fleet,
         scope: &HistoryScope,
     ) -> Option<GaugeReading> {
-        let load = timeline.load(&timeline.whole, scope.from_ms, scope.until_ms);
-        let value = load.per_instance();
-        if value <= 0.0 || tree.total() <= 0 {
+        let load = timeline.load_of_all(scope);
+        let total = load.per_instance();
+        if total <= 0.0 || tree.total() <= 0 {
             return None;
         }
         // The middle by value would make a fast growth look slower.
         let is_complete = load.covered_ms >= scope.length() as f64;
         let centre_ms = if is_complete { (scope.from_ms + scope.until_ms) as f64 / 2.0 } else { load.centre_ms };
         let tree = by_function(tree);
-        let places = AmountsByPlace::from_tree(&tree, tree.self_values(), value, common_caller);
-        Some(GaugeReading { scope: scope.clone(), places, value, centre_ms })
+        let places = AmountsByPlace::from_tree(&tree, tree.self_values(), total, common_caller);
+        Some(GaugeReading { scope: scope.clone(), places, total, centre_ms })
     }
 }

@@ -3,25 +3,28 @@
 //! This crate uses no runtime, network, disk or clock. It reads through [`History`]. `docs/reference/findings.md`
 //! has the accuracy and the limits of the method. Its parts are:
 //!
-//! - [`detect`] runs the search that the [`Method`] of a profile type names. Each search returns [`Finding`]s.
-//! - `fleet` knows which versions ran when, and `grid` has the shares of all functions over time.
-//! - `deploys` and `steps` find the times at which something may have changed, and choose two sides for each.
-//! - `contrast` lets `flamestore-compare` name the causes of the difference, and tests them against the noise.
-//! - `cause_site` finds the own code that calls a cause, and `canary` versions that are slower in all functions.
-//!   `unexplained` lists the deploys whose cost only counts of requests can judge.
-//! - `timeline` tells when a share or an amount rose, whether it has fallen back, and whether it is periodic. `course` follows a
-//!   cause through it, to tell transients from regressions and to find their times.
-//! - `lives` ranks all instances by their totals, `leaks` finds levels that keep growing in the steepest, and `extent` the other
-//!   instances that have them. `growth` and `onset` make findings of these, and [`growth_report()`] a list for one service.
-//! - `amounts` finds places that wait much longer, short episodes and a slow creep. `places` divides its amounts and those of leaks.
-//! - [`PreCheck`] and [`recheck`] are the cheap checks of continuous evaluation.
+//! - **Entry points.** [`detect`] runs the search that the [`Method`] of a profile type names, and returns
+//!   [`Finding`]s. [`growth_report()`] lists the growth of one service. [`PreCheck`] and [`recheck`] are the cheap
+//!   checks of the continuous evaluation.
+//! - **The data.** `fleet` knows which versions ran when. `grid` has the `function_shares` over time, and `timeline`
+//!   those of some stacks.
+//! - **Slower functions.** `deploys` and `steps` find the times of changes, and `window` two sides for each. `contrast`
+//!   names the causes, and tests them against the noise. `change_point` finds their exact start and end.
+//! - **Around a cause.** `cause_site` finds its own code, `effects` the work of the runtime that it causes, and
+//!   `allocations` the cause of more garbage collection.
+//! - **All functions.** `canary` finds a version that is slower than the one beside it. `unexplained` lists the deploys
+//!   that only counts of requests can judge.
+//! - **Waiting, episodes and a creep.** `amounts` finds the `places` that have multiplied.
+//! - **Leaks.** `lives` chooses the processes between their `restarts`. `leaks` fits a `ramp` to the `levels` of each
+//!   place, or of a `common_caller`. `growth` makes findings of these, with their `onset` and their `extent`.
 
 mod allocations;
 mod amounts;
 mod canary;
 mod cause_site;
+mod change_point;
+mod common_caller;
 mod contrast;
-mod course;
 mod deploys;
 mod detection;
 mod effects;
@@ -44,11 +47,11 @@ mod ramp;
 mod reader;
 mod recheck;
 mod restarts;
-mod spread;
 mod statistics;
 mod steps;
 mod suspect;
 mod timeline;
+mod trend;
 mod unexplained;
 mod window;
 

@@ -1,8 +1,11 @@
-//! Finds the start of a known growth in one process.
+//! Finds the start of a known leak in one process.
 //!
-//! A line through a whole life misses the start by hours, because the pace of a leak changes with the load. The search
-//! therefore reads only the hours around it. It knows the stacks and about their pace, so it also sees a growth that is
-//! too short or too small to be a finding itself.
+//! A ramp through a whole life misses the start by hours, because the pace of a leak changes with the load. The search
+//! therefore reads only a window around it, and moves that back while the level grows from its beginning. It knows the
+//! stacks and about their pace, so it also sees a growth that is too short or too small to be a finding itself.
+//!
+//! In one window, the levels 5 6 7 8 9 mean [`Onset::Earlier`], 5 5 5 6 7 mean [`Onset::At`], and 5 5 5 5 5 mean
+//! [`Onset::Absent`].
 
 use flamestore_model::time::{HOUR_MS, MINUTE_MS};
 
@@ -10,20 +13,27 @@ use crate::history::History;
 use crate::leaks::Leak;
 use crate::levels::GaugeReadings;
 use crate::lives::ProcessLifetime;
+use crate::ramp::relative_loads;
 use crate::statistics::median;
+use crate::trend::Level;
 
-/// The minimum time that one fit reads, and the maximum number of fits.
+/// A window has this time, or a fifth of a longer life.
 const MIN_WINDOW_MS: i64 = 6 * HOUR_MS;
+/// Maximum number of windows that are read.
 const MAX_WINDOWS: usize = 4;
+/// A window with fewer cells gives no answer.
 const MIN_POINTS: usize = 4;
-/// The number of starts that are tried within a window, and before it.
+/// The number of starts that are tried within a window, and before it. In six hours, they are five minutes apart.
 const STARTS: i32 = 72;
-/// The pace can differ from the known one by this factor, in this many steps to each side.
+/// The pace can differ from the known one by this factor, as between night and day. That many paces are tried to each
+/// side.
 const MAX_PACE: f64 = 2.0;
 const PACES: i32 = 10;
-/// A start within the window must fit better by this factor than no growth, and than growth all the time.
+/// A start within the window must fit better by this factor than no growth, and than growth all the time. It has one
+/// more parameter, so it always fits a little better.
 const MIN_ADVANTAGE: f64 = 1.3;
-/// A start is at an end of the window if this time, or a drift by this part of the level, explains the difference.
+/// A start counts as an end of the window if it is this near to it, plus the time in which the leak adds this part to
+/// the level. A leak of 10 MiB an hour in a place of 50 MiB has a margin of 45 minutes.
 const MARGIN_MS: i64 = 15 * MINUTE_MS;
 const DRIFT: f64 = 0.1;
 
@@ -44,18 +54,19 @@ pub(crate) async fn onset<H: History>(
     leak: &Leak,
     around_ms: i64,
 ) -> Result<Option<Onset>, H::Error> {
-    let (scope, mut growing_ms) = (&life.scope, None);
-    let length = MIN_WINDOW_MS.max(scope.length() / 5);
-    let mut from_ms = (around_ms - length / 2).min(scope.until_ms - length).max(scope.from_ms);
+    let scope = &life.scope;
+    let length_ms = MIN_WINDOW_MS.max(scope.length() / 5);
+    let mut from_ms = (around_ms - length_ms / 2).min(scope.until_ms - length_ms).max(scope.from_ms);
+    let mut growing_since_ms = None;
     for _ in 0..MAX_WINDOWS {
-        let window = scope.during(from_ms, scope.until_ms.min(from_ms + length));
+        let window = scope.during(from_ms, scope.until_ms.min(from_ms + length_ms));
         let levels = GaugeReadings::read(history, common_caller, &life.timeline, &window).await?;
         match fit(&levels.of(&leak.function), &levels.without(&[leak.function.as_str()]), leak.ramp.slope) {
-            Some(Onset::Earlier) if from_ms > scope.from_ms => growing_ms = Some(from_ms),
-            Some(Onset::Absent) | None if growing_ms.is_some() => return Ok(growing_ms.map(Onset::At)),
+            Some(Onset::Earlier) if from_ms > scope.from_ms => growing_since_ms = Some(from_ms),
+            Some(Onset::Absent) | None if growing_since_ms.is_some() => return Ok(growing_since_ms.map(Onset::At)),
             found => return Ok(found),
         }
-        from_ms = (from_ms - length / 2).max(scope.from_ms);
+        from_ms = (from_ms - length_ms / 2).max(scope.from_ms);
     }
     Ok(Some(Onset::Earlier))
 }
@@ -69,45 +80,52 @@ struct Fit {
     error: f64,
 }
 
-fn best(fits: impl Iterator<Item = Fit>) -> Option<Fit> {
-    fits.min_by(|a, b| a.error.total_cmp(&b.error))
-}
-
-/// Each point is a time and a level. The part that does not grow is constant, or follows the level of the other stacks.
-fn fit(points: &[(f64, f64)], others: &[f64], slope: f64) -> Option<Onset> {
+/// Finds the onset in one window. `others` are the levels of the other stacks, and `slope` is that of the known leak.
+fn fit(points: &[Level], others: &[f64], slope: f64) -> Option<Onset> {
     if points.len() < MIN_POINTS {
         return None;
     }
-    let (first_ms, last_ms) = (points[0].0, points[points.len() - 1].0);
-    let relative = |level: &f64| if others[0] > 0.0 { (level / others[0]).max(0.1) } else { 1.0 };
-    let loads: [Vec<f64>; 2] = [vec![1.0; points.len()], others.iter().map(relative).collect()];
-    let mut fits = Vec::new();
-    for start in -STARTS..=STARTS {
-        let start_ms = first_ms + (last_ms - first_ms) * f64::from(start) / f64::from(STARTS);
-        for step in -PACES..=PACES {
-            let pace = MAX_PACE.powf(f64::from(step) / f64::from(PACES));
-            let left: Vec<f64> = points.iter().map(|p| p.1 - pace * slope * (p.0 - start_ms).max(0.0)).collect();
-            for load in &loads {
-                let base = median(left.iter().zip(load).map(|(left, load)| left / load))?.max(0.0);
-                let error: f64 = left.iter().zip(load).map(|(left, load)| (left - base * load).abs()).sum();
-                fits.push((start, Fit { start_ms, base, error: error * pace.max(1.0 / pace) }));
-            }
-        }
-    }
-    let among = |starts: std::ops::RangeInclusive<i32>| {
-        best(fits.iter().filter(|(start, _)| starts.contains(start)).map(|(_, fit)| *fit))
-    };
-    let (found, earlier, absent) = (among(-STARTS..=STARTS)?, among(-STARTS..=0)?, among(STARTS..=STARTS)?);
-    let margin = MARGIN_MS as f64 + DRIFT * found.base / slope;
-    let is_earlier = earlier.error <= MIN_ADVANTAGE * found.error || found.start_ms <= first_ms + margin;
-    let is_absent = absent.error <= MIN_ADVANTAGE * found.error || found.start_ms >= last_ms - margin;
-    Some(if !is_earlier && !is_absent {
+    let first_ms = points[0].time_ms;
+    let last_ms = points[points.len() - 1].time_ms;
+    // The part that does not grow is constant, or follows the other stacks.
+    let loads = [vec![1.0; points.len()], relative_loads(others).collect()];
+    let start_ms = |start: i32| first_ms + (last_ms - first_ms) * f64::from(start) / f64::from(STARTS);
+    let fit_at = |start: i32| best_with_start(points, &loads, slope, start_ms(start));
+    let earlier = best((-STARTS..=0).filter_map(fit_at))?;
+    let absent = fit_at(STARTS)?;
+    let found = best([earlier].into_iter().chain((1..STARTS).filter_map(fit_at)).chain([absent]))?;
+
+    let margin_ms = MARGIN_MS as f64 + DRIFT * found.base / slope;
+    let may_be_earlier = earlier.error <= MIN_ADVANTAGE * found.error || found.start_ms <= first_ms + margin_ms;
+    let may_be_absent = absent.error <= MIN_ADVANTAGE * found.error || found.start_ms >= last_ms - margin_ms;
+    Some(if !may_be_earlier && !may_be_absent {
         Onset::At(found.start_ms as i64)
-    } else if is_earlier && (!is_absent || earlier.error < absent.error) {
+    } else if may_be_earlier && (!may_be_absent || earlier.error < absent.error) {
         Onset::Earlier
     } else {
         Onset::Absent
     })
+}
+
+/// Tries all paces with all loads.
+fn best_with_start(points: &[Level], loads: &[Vec<f64>], slope: f64, start_ms: f64) -> Option<Fit> {
+    let mut fits = Vec::new();
+    for step in -PACES..=PACES {
+        let pace = MAX_PACE.powf(f64::from(step) / f64::from(PACES));
+        let growth = |point: &Level| pace * slope * (point.time_ms - start_ms).max(0.0);
+        let without_growth = Vec::from_iter(points.iter().map(|point| point.value - growth(point)));
+        for load in loads {
+            let pairs = without_growth.iter().zip(load);
+            let base = median(pairs.clone().map(|(value, load)| value / load))?.max(0.0);
+            let error: f64 = pairs.map(|(value, load)| (value - base * load).abs()).sum();
+            fits.push(Fit { start_ms, base, error: error * pace.max(1.0 / pace) });
+        }
+    }
+    best(fits.into_iter())
+}
+
+fn best(fits: impl Iterator<Item = Fit>) -> Option<Fit> {
+    fits.min_by(|a, b| a.error.total_cmp(&b.error))
 }
 
 #[cfg(test)]
@@ -117,7 +135,8 @@ mod tests {
     /// Fits six hours of a level. The known pace is 10 in an hour.
     fn onset_of(level: impl Fn(f64) -> f64, others: impl Fn(f64) -> f64) -> Option<Onset> {
         let hours = (0..=18).map(|n| f64::from(n) / 3.0);
-        let points: Vec<(f64, f64)> = hours.clone().map(|hours| (hours * HOUR_MS as f64, level(hours))).collect();
+        let points =
+            Vec::from_iter(hours.clone().map(|hours| Level { time_ms: hours * HOUR_MS as f64, value: level(hours) }));
         fit(&points, &hours.map(others).collect::<Vec<_>>(), 10.0 / HOUR_MS as f64)
     }
 
@@ -133,5 +152,11 @@ mod tests {
         assert_eq!(onset_of(|hours| 50.0 * load(hours), load), Some(Onset::Absent));
         assert_eq!(onset_of(|hours| 50.0 * load(hours) + 10.0 * hours, load), Some(Onset::Earlier));
         assert_eq!(onset_of(|_| 0.0, load), Some(Onset::Absent));
+    }
+
+    #[test]
+    fn a_start_within_the_margin_of_a_window_is_at_its_end() {
+        let starting = |start: f64| onset_of(|hours| 50.0 + 10.0 * (hours - start).max(0.0), |_| 1.0);
+        assert_eq!([0.5, 1.0, 5.5].map(starting), [Onset::Earlier, Onset::At(HOUR_MS), Onset::Absent].map(Some));
     }
 }

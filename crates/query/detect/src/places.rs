@@ -1,5 +1,11 @@
-//! Divides an amount among the places of a program. The place of a stack is its innermost own function, or else its last one.
-//! For a parked goroutine, it is then the first one.
+//! Divides an amount among the places of a program. Each stack has one place, so their amounts add up to the whole.
+//!
+//! | stack | its place | example | neighbour |
+//! |---|---|---|---|
+//! | passes through the common caller | that caller | | |
+//! | has own code | the innermost own function | `main.load` in `main.load;json.Decode;malloc` | the call `json.Decode` |
+//! | a parked goroutine without own code | its first function | `readLoop` in `readLoop;select;gopark` | |
+//! | any other | its last function | `grow` in `serve;buffer;grow` | the caller `buffer` |
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,11 +26,47 @@ pub(crate) struct Neighbour {
 }
 
 /// The nodes of a place and its [`Neighbour`]. The root stands for none.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Default)]
 struct Site {
     place: u32,
     call: u32,
     caller: u32,
+    is_own: bool,
+}
+
+/// By node of a tree: the nodes of its stack that can be its place. The root stands for none.
+struct Stacks<'a> {
+    tree: &'a Tree,
+    call_sites: Vec<CallSite>,
+    first: Vec<u32>,
+    common_caller: Vec<u32>,
+}
+
+impl<'a> Stacks<'a> {
+    fn of(tree: &'a Tree, common_caller: Option<&str>) -> Self {
+        let mut first = vec![0];
+        let mut callers = vec![0];
+        for (node, parent) in (0..).zip(tree.parents()).skip(1) {
+            first.push(if *parent == 0 { node } else { first[*parent as usize] });
+            let is_caller = common_caller.is_some_and(|name| name == tree.name_of(node));
+            callers.push(if is_caller { node } else { callers[*parent as usize] });
+        }
+        Stacks { tree, call_sites: call_sites(tree), first, common_caller: callers }
+    }
+
+    fn site_of(&self, node: u32) -> Site {
+        let at = node as usize;
+        let CallSite { own, call } = self.call_sites[at];
+        if self.common_caller[at] != 0 {
+            Site { place: self.common_caller[at], ..Site::default() }
+        } else if own != 0 {
+            Site { place: own, call, is_own: true, ..Site::default() }
+        } else if is_parking(self.tree.name_of(node)) {
+            Site { place: self.first[at], ..Site::default() }
+        } else {
+            Site { place: node, caller: self.tree.parents()[at], ..Site::default() }
+        }
+    }
 }
 
 /// The amounts of one instance.
@@ -39,33 +81,20 @@ impl AmountsByPlace {
     /// `values` are the self values that count, and `amount` is that of the whole tree. A common caller holds all
     /// stacks that pass through it.
     pub(crate) fn from_tree(tree: &Tree, values: &[i64], amount: f64, common_caller: Option<&str>) -> AmountsByPlace {
-        let sites = call_sites(tree);
+        let stacks = Stacks::of(tree, common_caller);
         let total = tree.total().max(1) as f64;
         let ids = tree.name_ids();
-        // For each node, the first one of its stack, and the one of the common caller in it.
-        let mut entries = vec![0];
-        let mut callers = vec![0];
-        for (node, parent) in (0..).zip(tree.parents()).skip(1) {
-            entries.push(if *parent == 0 { node } else { entries[*parent as usize] });
-            let is_caller = common_caller.is_some_and(|name| name == tree.name_of(node));
-            callers.push(if is_caller { node } else { callers[*parent as usize] });
-        }
+        // By the names of a site: one such site, and their share together.
         let mut shares = HashMap::default();
         let mut own_code = HashSet::default();
         for (node, value) in (0..).zip(values).skip(1).filter(|(_, value)| **value > 0) {
-            let CallSite { own, call } = sites[node as usize];
-            let site = if callers[node as usize] != 0 {
-                Site { place: callers[node as usize], call: 0, caller: 0 }
-            } else if own == 0 && is_parking(tree.name_of(node)) {
-                Site { place: entries[node as usize], call: 0, caller: 0 }
-            } else if own == 0 {
-                Site { place: node, call: 0, caller: tree.parents()[node as usize] }
-            } else {
-                own_code.insert(ids[own as usize]);
-                Site { place: own, call, caller: 0 }
-            };
+            let site = stacks.site_of(node);
+            if site.is_own {
+                own_code.insert(ids[site.place as usize]);
+            }
             let names = [site.place, site.call, site.caller].map(|node| (node != 0).then_some(ids[node as usize]));
-            shares.entry(names).or_insert((site, 0.0)).1 += *value as f64 / total;
+            let (_, share) = shares.entry(names).or_insert((site, 0.0));
+            *share += *value as f64 / total;
         }
         let name = |node: u32| (node != 0).then(|| tree.name_of(node).to_owned());
         let mut places = AmountsByPlace::default();
@@ -96,6 +125,7 @@ impl AmountsByPlace {
         self.amounts.get(function).map_or(0.0, |parts| parts.values().sum())
     }
 
+    /// Returns the amount of the stacks of a place that have one neighbour.
     pub(crate) fn part(&self, function: &str, neighbour: &Neighbour) -> f64 {
         self.amounts.get(function).and_then(|parts| parts.get(neighbour)).copied().unwrap_or(0.0)
     }

@@ -1,4 +1,15 @@
 //! Decides with few reads and little state when the full analysis is worth running.
+//!
+//! The full analysis reads many trees, and the continuous evaluation asks every five minutes for every service. So the
+//! pre-check reads only the data since its last call. A false alarm costs one analysis, and an analysis runs each day
+//! anyway.
+//!
+//! | [`Method`] | an analysis is due if |
+//! |---|---|
+//! | `Shares` | a young version differs from its predecessor ([`versions`]), or a function stays above its usual share ([`shares`]) |
+//! | `Locks` | the total has stayed clearly above its lowest level |
+//! | `Waiting` | a function waits much longer than in the window before ([`waiting`]) |
+//! | `Growth` | the level of the mean or the largest instance has grown ([`growth`]) |
 
 mod growth;
 mod remembered;
@@ -23,7 +34,8 @@ use waiting::WaitingCheck;
 
 /// The shares are read for at least this time, and at most for an hour.
 pub(crate) const WINDOW_MS: i64 = 15 * MINUTE_MS;
-/// The relative deviation that is assumed even if none is measured.
+/// The relative deviation that is assumed even if none is measured. With any number of samples, a function that grows
+/// by 5 % then asks for no analysis.
 const MIN_DEVIATION: f64 = 0.02;
 
 /// The state of the pre-check for one service and profile type. Only the part of its [`Method`] is used.
@@ -82,9 +94,7 @@ impl PreCheck {
         let Some(fleet) = Fleet::read(history, &scope).await? else { return Ok(false) };
         let mut next = self.clone();
         if self.seen_ms == 0 {
-            // The daily analyses of many services are spread over half a day.
-            let hash = xxh3_64(&fleet.whole.points[0].value.to_le_bytes());
-            next.analysed_ms = until_ms - (hash % (DAY_MS as u64 / 2)) as i64;
+            next.analysed_ms = until_ms - jitter_ms(&fleet);
         }
         let is_suspect = match measure.method {
             Method::Shares { min_change } => {
@@ -95,13 +105,13 @@ impl PreCheck {
             Method::Waiting => next.waiting.advance(history, measure, &fleet, until_ms).await?,
             Method::Growth => next.growth.advance(history, measure, &fleet, &scope, self.analysed_ms).await?,
         };
-        // There is an analysis each day anyway, for what the pre-check misses.
         let is_due = is_suspect || until_ms - next.analysed_ms >= DAY_MS;
         if is_due {
             next.analysed_ms = until_ms;
             next.growth.forget_lowest();
         }
-        // The profiles of a new version may arrive late. Levels need no such care, because they are compared with their lowest.
+        // The profiles of a new version may arrive late. Levels need no such care, because they are compared with their
+        // lowest.
         next.seen_ms = if measure.method == Method::Growth { until_ms } else { until_ms.min(fleet.whole.until_ms) };
         *self = next;
         Ok(is_due)
@@ -109,10 +119,16 @@ impl PreCheck {
 
     fn waits_longer_for_locks(&mut self, fleet: &Fleet, measure: ValueMeaning) -> bool {
         let total = locks::lasting_total(fleet);
-        let is_longer = total >= locks::raised(self.lock_time as f64, measure);
+        let is_longer = total >= locks::min_risen_total(self.lock_time as f64, measure);
         self.lock_time = if is_longer { total as u64 } else { self.lock_time.min(total as u64) };
         is_longer
     }
+}
+
+/// Returns up to half a day, which spreads the daily analyses of many services. Their first values serve as random
+/// numbers.
+fn jitter_ms(fleet: &Fleet) -> i64 {
+    (xxh3_64(&fleet.whole.points[0].value.to_le_bytes()) % (DAY_MS as u64 / 2)) as i64
 }
 
 /// Returns `None` unless about an interval has passed since the end of the last window.

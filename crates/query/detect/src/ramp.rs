@@ -1,17 +1,26 @@
-//! Fits a level that is flat at first, and then grows steadily until its end.
+//! Fits a *ramp*: a level that is flat at first, and then grows steadily until its end.
+//!
+//! ```text
+//!   level = base · load + slope · max(0, time − start)
+//! ```
+//!
+//! Each possible start is fitted by least squares, once with a constant load and once with that of the process. The fit
+//! with the least noise wins. It is a ramp if its growth far exceeds that noise, and if each third of it grows. So
+//! neither a step nor a cache that fills up is one.
+
+use crate::trend::{Level, Line};
 
 /// Minimum number of points on a ramp. With the point before them, a process needs seven profiles to show a leak.
 const MIN_POINTS: usize = 6;
-/// The growth is at least this many times the deviation from the fit.
+/// The growth is at least this many times the deviation from the fit. A place that varies by 10 MiB must grow by 100.
 const MIN_SCORE: f64 = 10.0;
 /// Each third of a ramp grows at least with this part of its slope. A step and a cache that fills up do not.
 const MIN_PACE: f64 = 0.5;
 /// The number of starts that are tried between two points.
 const STARTS: usize = 8;
-/// A rising load explains a part of a growth only if that divides the deviation from the fit by this.
+/// A rising load takes a part of the growth only if it divides the noise by this. The other parts of the leaked objects
+/// look like a rising load too, and would lower the slope at random.
 const MIN_GAIN_OF_LOAD: f64 = 2.0;
-/// Each end of a line has one twentieth of its points.
-const POINTS_FOR_AN_END: usize = 20;
 
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Ramp {
@@ -28,135 +37,138 @@ pub(crate) struct Ramp {
     pub(crate) noise: f64,
 }
 
+/// The levels of a place, with one assumption about the load.
+struct Model {
+    points: Vec<LoadedLevel>,
+    follows_load: bool,
+}
+
+struct LoadedLevel {
+    level: Level,
+    /// Relative to the first point.
+    load: f64,
+    inverse_load: f64,
+}
+
 impl Ramp {
     pub(crate) fn has_enough(points: usize) -> bool {
         points > MIN_POINTS
     }
 
-    /// Returns `None` unless the level keeps growing. Each point is a time and a level. The part that does not grow is
-    /// either constant, or follows the load, which is the level of the other functions.
-    pub(crate) fn fit(points: &[(f64, f64)], load: &[f64]) -> Option<Ramp> {
-        let end_ms = points.last()?.0;
-        let relative = |at: usize| if load[0] > 0.0 { (load[at] / load[0]).max(0.1) } else { 1.0 };
-        // Each point with the factor of its load, and with the inverse of that.
-        let weighted = [false, true].map(|follows_load| -> Vec<_> {
-            let factors = (0..points.len()).map(|at| if follows_load { relative(at) } else { 1.0 });
-            points.iter().zip(factors).map(|((time, level), factor)| (*time, *level, factor, factor.recip())).collect()
-        });
-        let at_start = |(first_cell, start_ms): (usize, f64)| {
-            [false, true].map(|follows_load| {
-                let scaled = weighted[usize::from(follows_load)].iter().map(|(time, level, factor, inverse)| {
-                    ((time - start_ms).max(0.0) * inverse, level * inverse, *factor)
-                });
-                let (base, slope) = line(scaled.clone().map(|(x, y, _)| (x, y)));
-                let squares: f64 = scaled.map(|(x, y, factor)| ((y - base - slope * x) * factor).powi(2)).sum();
-                let noise = (squares / (points.len() - 2) as f64).sqrt();
-                Ramp { start_ms, end_ms, first_cell, base: base.max(0.0), follows_load, slope, noise }
-            })
-        };
-        let starts = (0..points.len().checked_sub(MIN_POINTS)? * STARTS).map(|n| {
-            let (earlier, later) = (points[n / STARTS].0, points[n / STARTS + 1].0);
-            (n.div_ceil(STARTS), earlier + (later - earlier) * (n % STARTS) as f64 / STARTS as f64)
-        });
-        let fits = Vec::from_iter(starts.flat_map(at_start));
-        let by_noise = |a: &&Ramp, b: &&Ramp| a.noise.total_cmp(&b.noise);
-        let ramp = fits.iter().min_by(by_noise)?;
-        let grown = |at: usize| points[at].1 - if ramp.follows_load { ramp.base * relative(at) } else { 0.0 };
-        let limit = |n: usize| ramp.first_cell + n * (points.len() - 1 - ramp.first_cell) / 3;
-        let third = |n: usize| (limit(n)..=limit(n + 1)).map(|at| (points[at].0 - end_ms, grown(at)));
-        let keeps_pace = |n| line(third(n)).1 >= MIN_PACE * ramp.slope;
-        if ramp.growth() <= MIN_SCORE * ramp.noise || !(0..3).all(keeps_pace) {
+    /// Returns `None` unless the level keeps growing. `load` is the level of the other functions at each point.
+    pub(crate) fn fit(points: &[Level], load: &[f64]) -> Option<Ramp> {
+        let start_count = points.len().checked_sub(MIN_POINTS)? * STARTS;
+        let constant = Model::of(points, std::iter::repeat(1.0), false);
+        let with_load = Model::of(points, relative_loads(load), true);
+        let fits = Vec::from_iter((0..start_count).flat_map(|start| [constant.fit(start), with_load.fit(start)]));
+        let best = least_noisy(fits.iter())?;
+        let model = if best.follows_load { &with_load } else { &constant };
+        if best.growth() <= MIN_SCORE * best.noise || !(0..3).all(|third| model.keeps_pace(&best, third)) {
             return None;
         }
-        // The other parts of the leaked objects look like a rising load, which would take a random part of the growth.
-        let plain = fits.iter().filter(|fit| !fit.follows_load).min_by(by_noise)?;
-        let is_load_doubtful = plain.slope > ramp.slope && plain.noise < MIN_GAIN_OF_LOAD * ramp.noise;
-        Some(if is_load_doubtful { *plain } else { *ramp })
+        let plain = least_noisy(fits.iter().filter(|fit| !fit.follows_load))?;
+        let is_load_doubtful = plain.slope > best.slope && plain.noise < MIN_GAIN_OF_LOAD * best.noise;
+        Some(if is_load_doubtful { plain } else { best })
     }
 
-    pub(crate) fn duration(&self) -> f64 {
+    pub(crate) fn duration_ms(&self) -> f64 {
         self.end_ms - self.start_ms
     }
 
     pub(crate) fn growth(&self) -> f64 {
-        self.slope * self.duration()
+        self.slope * self.duration_ms()
     }
 }
 
-/// The common slope of several least-squares lines, each with its own intercept.
-#[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Trend {
-    squares: f64,
-    products: f64,
+fn least_noisy<'a>(fits: impl Iterator<Item = &'a Ramp>) -> Option<Ramp> {
+    fits.min_by(|a, b| a.noise.total_cmp(&b.noise)).copied()
 }
 
-impl Trend {
-    /// Uses only the first and the last points. A line through all would give a whole daily cycle a slope.
-    pub(crate) fn between_ends(points: &[(f64, f64)]) -> Trend {
-        let count = points.len().div_ceil(POINTS_FOR_AN_END);
-        let ends = points[..count].iter().chain(&points[points.len() - count..]).copied();
-        Trend::around(centre(ends.clone()), ends)
+/// Returns each load relative to the first one. It is at least a tenth, because fits divide by it.
+pub(crate) fn relative_loads(load: &[f64]) -> impl Iterator<Item = f64> {
+    load.iter().map(|level| if load[0] > 0.0 { (level / load[0]).max(0.1) } else { 1.0 })
+}
+
+impl Model {
+    fn of(levels: &[Level], loads: impl Iterator<Item = f64>, follows_load: bool) -> Model {
+        let points = levels.iter().zip(loads).map(|(level, load)| LoadedLevel {
+            level: *level,
+            load,
+            inverse_load: load.recip(),
+        });
+        Model { points: points.collect(), follows_load }
     }
 
-    fn around((mean_x, mean_y): (f64, f64), points: impl Iterator<Item = (f64, f64)>) -> Trend {
-        let mut trend = Trend::default();
-        for (x, y) in points {
-            trend.squares += (x - mean_x) * (x - mean_x);
-            trend.products += (x - mean_x) * (y - mean_y);
+    /// Fits a ramp whose start is the given multiple of 1 / [`STARTS`] points after the first point.
+    fn fit(&self, start: usize) -> Ramp {
+        let earlier_ms = self.points[start / STARTS].level.time_ms;
+        let later_ms = self.points[start / STARTS + 1].level.time_ms;
+        let start_ms = earlier_ms + (later_ms - earlier_ms) * (start % STARTS) as f64 / STARTS as f64;
+        let line = Line::through(self.points.iter().map(|point| point.per_load(start_ms)));
+        let squares: f64 = self.points.iter().map(|point| point.residual(start_ms, &line).powi(2)).sum();
+        Ramp {
+            start_ms,
+            end_ms: self.points[self.points.len() - 1].level.time_ms,
+            first_cell: start.div_ceil(STARTS),
+            base: line.intercept.max(0.0),
+            follows_load: self.follows_load,
+            slope: line.slope,
+            noise: (squares / (self.points.len() - 2) as f64).sqrt(),
         }
-        trend
     }
 
-    pub(crate) fn add(&mut self, other: Trend) {
-        self.squares += other.squares;
-        self.products += other.products;
-    }
-
-    pub(crate) fn slope(self) -> f64 {
-        if self.squares > 0.0 { self.products / self.squares } else { 0.0 }
+    /// Returns whether one third of a ramp grows, apart from what follows the load.
+    fn keeps_pace(&self, ramp: &Ramp, third: usize) -> bool {
+        let limit = |n: usize| ramp.first_cell + n * (self.points.len() - 1 - ramp.first_cell) / 3;
+        let grown = self.points[limit(third)..=limit(third + 1)].iter().map(|LoadedLevel { level, load, .. }| Level {
+            time_ms: level.time_ms - ramp.end_ms,
+            value: level.value - if self.follows_load { ramp.base * load } else { 0.0 },
+        });
+        Line::through(grown).slope >= MIN_PACE * ramp.slope
     }
 }
 
-fn centre(points: impl Iterator<Item = (f64, f64)>) -> (f64, f64) {
-    let (count, x, y) = points.fold((0.0, 0.0, 0.0), |sum, (x, y)| (sum.0 + 1.0, sum.1 + x, sum.2 + y));
-    (x / count, y / count)
-}
+impl LoadedLevel {
+    /// Divides the formula of a ramp by the load, which makes it a line: level / load = base + slope · age / load.
+    fn per_load(&self, start_ms: f64) -> Level {
+        let age_ms = (self.level.time_ms - start_ms).max(0.0);
+        Level { time_ms: age_ms * self.inverse_load, value: self.level.value * self.inverse_load }
+    }
 
-/// Returns the intercept and the slope of the least-squares line.
-fn line(points: impl Iterator<Item = (f64, f64)> + Clone) -> (f64, f64) {
-    let (x, y) = centre(points.clone());
-    let slope = Trend::around((x, y), points).slope();
-    (y - slope * x, slope)
+    fn residual(&self, start_ms: f64, line: &Line) -> f64 {
+        let point = self.per_load(start_ms);
+        (point.value - line.intercept - line.slope * point.time_ms) * self.load
+    }
 }
 
 /// Returns the highest level before the last gradual fall by 30 % of a growth, if there is such a fall. Memory that
 /// follows the load falls over several points in the evening, while a restart frees it at once. So each of three steps
 /// must have 15 % of the fall.
-pub(crate) fn peak_before_fall(points: &[(f64, f64)], growth: f64) -> Option<f64> {
+pub(crate) fn peak_before_fall(points: &[Level], growth: f64) -> Option<f64> {
     let start = points.windows(4).rposition(|points| {
-        let fall = points[0].1 - points[3].1;
-        fall >= 0.3 * growth && points.windows(2).all(|pair| pair[0].1 - pair[1].1 >= 0.15 * fall)
+        let fall = points[0].value - points[3].value;
+        fall >= 0.3 * growth && points.windows(2).all(|pair| pair[0].value - pair[1].value >= 0.15 * fall)
     })?;
-    points[..=start].iter().map(|(_, level)| *level).reduce(f64::max)
+    points[..=start].iter().map(|point| point.value).reduce(f64::max)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn points(level: impl Fn(f64) -> f64) -> Vec<(f64, f64)> {
-        (0..20).map(|time| (f64::from(time), level(f64::from(time)))).collect()
+    fn points(level: impl Fn(f64) -> f64) -> Vec<Level> {
+        (0..20).map(f64::from).map(|time_ms| Level { time_ms, value: level(time_ms) }).collect()
     }
 
-    fn fit(points: &[(f64, f64)]) -> Option<Ramp> {
+    fn fit(points: &[Level]) -> Option<Ramp> {
         Ramp::fit(points, &[1.0; 20])
     }
 
     #[test]
     fn load_does_not_hide_the_start_of_a_ramp() {
         let load = points(|time| 1.0 + 0.5 * (time / 3.0).sin());
-        let level = points(|time| 50.0 * load[time as usize].1 + 4.0 * (time - 6.5).max(0.0));
-        let ramp = Ramp::fit(&level, &load.iter().map(|(_, load)| *load).collect::<Vec<_>>()).unwrap();
+        let level = points(|time| 50.0 * load[time as usize].value + 4.0 * (time - 6.5).max(0.0));
+        let ramp = Ramp::fit(&level, &load.iter().map(|load| load.value).collect::<Vec<_>>()).unwrap();
         assert_eq!((ramp.start_ms, ramp.growth().round()), (6.5, 50.0));
     }
 
@@ -165,7 +177,7 @@ mod tests {
         let wave = |time: f64| (time * 2.0).sin();
         let others = points(|time| 4.0 + 2.0 * time + 0.5 * wave(time));
         let level = points(|time| 4.0 + 6.0 * time + wave(time) + (time * 5.0).sin());
-        let ramp = Ramp::fit(&level, &Vec::from_iter(others.iter().map(|(_, level)| *level))).unwrap();
+        let ramp = Ramp::fit(&level, &Vec::from_iter(others.iter().map(|level| level.value))).unwrap();
         assert_eq!(ramp.slope.round(), 6.0);
     }
 
@@ -183,12 +195,9 @@ mod tests {
     }
 
     #[test]
-    fn a_whole_cycle_adds_little_to_the_trend_between_its_ends() {
-        let level = |time: f64| 0.1 * time - 100.0 * (time / 200.0 * std::f64::consts::TAU).sin();
-        let day = Vec::from_iter((0..=200).map(f64::from).map(|time| (time, level(time))));
-        assert!((0.1..0.3).contains(&Trend::between_ends(&day).slope()));
-        assert!(line(day.into_iter()).1 > 1.0);
-        assert_eq!(Trend::between_ends(&[]).slope(), 0.0);
+    fn a_growth_must_be_ten_times_the_noise() {
+        let is_ramp = |noise: f64| fit(&points(|time| 50.0 + 5.0 * time + noise * (time % 2.0 * 2.0 - 1.0))).is_some();
+        assert_eq!([5.0, 12.0].map(is_ramp), [true, false]);
     }
 
     #[test]

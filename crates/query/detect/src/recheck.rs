@@ -1,4 +1,16 @@
-//! Checks whether a known finding still holds, without a baseline.
+//! Checks whether a known finding still holds, from the last 15 minutes and without its baseline.
+//!
+//! It reads the version of the finding, or else the newest one. A finding has ended if only its previous version runs.
+//! Otherwise:
+//!
+//! | evidence | it holds if | it has ended if |
+//! |---|---|---|
+//! | a share | the function has half of the rise | it has less than 35 % of it, beyond sampling |
+//! | waiting | the function has a quarter of the rise | it has less |
+//! | all functions | both versions run, and the new one costs 10 % more | that is not so |
+//! | a leak | its version runs, or the function has half of the rise | a fast growth stands still |
+//!
+//! All other cases are unknown, and left to the full analysis.
 
 use flamestore_compare::Sides;
 use flamestore_flamegraph::Tree;
@@ -21,9 +33,10 @@ use crate::{canary, timeline};
 
 /// A recheck reads at least this many profiles: two show that a version has ended, and the last can be missing.
 const RECENT_PROFILES: i64 = 4;
-/// A fast growth has ended if it stands still for this long.
+/// A fast growth has ended if it stands still for this long, as that of a cache does when it is full.
 const STILL_MS: i64 = 40 * MINUTE_MS;
-/// Drift can take back a rise that is smaller than this part of the old share.
+/// Drift can take back a rise that is smaller than this part of the old share. So if a function went from 20 to 23 %, a
+/// quarter of an hour at 20 % in the same version ends nothing.
 const MIN_CLEAR_RISE: f64 = 0.5;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -42,8 +55,8 @@ struct Recent<'a, H> {
     scope: HistoryScope,
 }
 
-/// Returns the state of a finding in the last minutes before a time. The history must give its functions their labels, and
-/// no namesake their bare names.
+/// Returns the state of a finding in the last minutes before a time. The history must name the functions of the finding
+/// by their [labels](Finding::function_label), and must give their bare names to no other function.
 pub async fn recheck<H: History>(
     history: &H,
     measure: ValueMeaning,
@@ -149,27 +162,28 @@ impl<'a, H: History> Recent<'a, H> {
         let Sides { before, after } = known.shares.map(|estimate| estimate.share);
         let progress = progress(known, share);
         let is_same_code = known.scopes.after.version.as_deref().unwrap_or("") == span.version;
-        let is_below = Share { value: after, ..share }.score(share, 0.0) < -CLEAR_SCORE;
+        let is_clearly_below = Share { value: after, ..share }.score(share, 0.0) < -CLEAR_SCORE;
         Ok(if progress >= 0.5 {
             Recheck::Holds
         } else if is_same_code && after - before < MIN_CLEAR_RISE * before {
             if is_version(span, &known.version) { Recheck::Holds } else { Recheck::Unknown }
-        } else if progress < 0.35 && is_below {
+        } else if progress < 0.35 && is_clearly_below {
             Recheck::Ended
         } else {
             Recheck::Unknown
         })
     }
 
-    /// A fast growth is reported before it can be told from a cache that fills up. Returns whether it has stopped in the
-    /// process that had it. The mean of several would be flat if they restart in turn.
+    /// A fast growth is reported before it can be told from a cache that fills up. Returns whether it has stopped in
+    /// the process that had it. Its level then varies by less than a tenth of the expected growth. The mean of several
+    /// processes would also be flat if they restart in turn.
     async fn stands_still(&self, known: &Finding, leak: &LeakEvidence) -> Result<bool, H::Error> {
         let scope = known.scopes.after.during(self.scope.until_ms - STILL_MS, self.scope.until_ms);
         let Some(process) = Fleet::read(self.history, &scope).await? else { return Ok(false) };
         let parts = scope.parts(4);
         let mut levels = Vec::new();
         for (part, shares) in parts.iter().zip(shares_of_all(self.history, self.measure, &parts).await?) {
-            let level = process.load(&process.whole, part.from_ms, part.until_ms).per_instance();
+            let level = process.load_of_all(part).per_instance();
             levels.push(level * shares.share(&[Key::total(&known.function_label())]).value);
         }
         levels.sort_by(f64::total_cmp);

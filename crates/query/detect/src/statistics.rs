@@ -1,8 +1,12 @@
-//! Estimates that a few outliers do not disturb.
+//! Tests of differences between shares, and estimates of their noise that a few outliers do not disturb.
+//!
+//! A *score* is a difference in standard deviations. Its variance has two parts. That of *sampling* is binomial, and
+//! follows from the numbers of samples. The *excess* is all other variation, and is relative: 0.01 means that the cost
+//! of the stacks varies by 10 %, so a share of 20 % varies by 1.6 points.
 
 use flamestore_report::regressions::ShareEstimate;
 
-/// The standard deviations of a difference that is likely.
+/// The standard deviations of a difference that is likely, such as that of a known suspect in one slice or instance.
 pub(crate) const LIKELY_SCORE: f64 = 3.0;
 /// The standard deviations of a difference that is clear, such as that between the whole costs of two versions.
 pub(crate) const CLEAR_SCORE: f64 = 4.0;
@@ -10,7 +14,8 @@ pub(crate) const CLEAR_SCORE: f64 = 4.0;
 /// They include the scatter of the other functions between two builds. So after an upgrade of the runtime that moves
 /// most functions by 10 %, one of them must grow by more than 50 %.
 pub(crate) const CERTAIN_SCORE: f64 = 5.0;
-/// A value with less than this part of a rise is at its old level.
+/// A value with less than this part of a rise is at its old level. After a rise from 1 to 9 waiting threads, 2.5 is,
+/// and 4 is not.
 pub(crate) const MAX_PART_OF_RISE: f64 = 0.25;
 /// The quantile at which variances are measured, and its value for χ² with one degree of freedom. It is more precise
 /// than the median, and it still ignores a quarter of the values.
@@ -18,16 +23,18 @@ const QUANTILE: f64 = 0.75;
 const CHI_SQUARED_AT_QUANTILE: f64 = 1.323;
 /// The relative error of a variance from this quantile of one value.
 const QUANTILE_ERROR: f64 = 1.9;
-/// With fewer samples in a share, the error of its measured variation can far exceed the variation itself.
+/// A function with fewer samples gets a margin on its variance of sampling. If it has 20 in each pod, chance alone can
+/// make the pods seem to differ by far more than they do.
 const FEW_SAMPLES: f64 = 100.0;
-/// Fewer differences give no variance.
+/// Fewer differences give no variance. Among three, one step would decide the quantile.
 pub(crate) const MIN_DIFFERENCES: usize = 4;
 
 pub(crate) fn quantile(values: impl IntoIterator<Item = f64>, part: f64) -> Option<f64> {
     let mut values: Vec<f64> = values.into_iter().collect();
     let position = values.len().checked_sub(1)? as f64 * part;
     values.sort_unstable_by(f64::total_cmp);
-    let (low, high) = (values[position.floor() as usize], values[position.ceil() as usize]);
+    let low = values[position.floor() as usize];
+    let high = values[position.ceil() as usize];
     Some(low + (high - low) * position.fract())
 }
 
@@ -43,9 +50,14 @@ pub(crate) struct Share {
 }
 
 impl Share {
+    /// Returns the share in all samples together.
     pub(crate) fn pooled(shares: impl IntoIterator<Item = Share>) -> Share {
-        let (hits, samples) =
-            shares.into_iter().fold((0.0, 0.0), |sum, s| (sum.0 + s.value * s.samples, sum.1 + s.samples));
+        let mut hits = 0.0;
+        let mut samples = 0.0;
+        for share in shares {
+            hits += share.value * share.samples;
+            samples += share.samples;
+        }
         Share { value: if samples > 0.0 { hits / samples } else { 0.0 }, samples }
     }
 
@@ -59,8 +71,9 @@ impl Share {
         (self.value * (1.0 - self.value)).max(0.0)
     }
 
-    /// Returns the multiple of the variance of sampling that a measured variance with a relative error must exceed.
-    fn doubt(self, error: f64) -> f64 {
+    /// Returns the factor for the variance of sampling before it is subtracted from a measured variance, whose relative
+    /// error is given.
+    fn sampling_margin(self, error: f64) -> f64 {
         if self.value * self.samples < FEW_SAMPLES { 1.0 + error } else { 1.0 }
     }
 
@@ -87,28 +100,29 @@ impl Share {
 pub(crate) fn excess_variance(pairs: impl IntoIterator<Item = [Share; 2]>) -> f64 {
     let pairs: Vec<[Share; 2]> = pairs.into_iter().collect();
     let error = QUANTILE_ERROR / (pairs.len() as f64).sqrt();
-    // Each pair gives the variance at which its difference would be at the quantile.
-    let implied = |[a, b]: [Share; 2]| {
-        let sensitivity = Share::pooled([a, b]).sensitivity();
-        let excess =
-            (a.value - b.value).powi(2) / CHI_SQUARED_AT_QUANTILE - a.sampling_variance(b) * a.doubt(2.0 * error);
-        (sensitivity > 0.0 && a.samples > 0.0 && b.samples > 0.0).then(|| excess / sensitivity.powi(2))
-    };
-    let implied: Vec<f64> = pairs.into_iter().filter_map(implied).collect();
+    let implied = Vec::from_iter(pairs.into_iter().filter_map(|[a, b]| implied_variance(a, b, error)));
     if implied.len() < MIN_DIFFERENCES { 0.0 } else { quantile(implied, QUANTILE).unwrap_or(0.0).max(0.0) }
 }
 
-/// Returns the relative variance of single shares within their groups, beyond that of sampling.
+/// Returns the excess variance at which the difference of two shares would lie at the [`QUANTILE`].
+fn implied_variance(a: Share, b: Share, error: f64) -> Option<f64> {
+    let sensitivity = Share::pooled([a, b]).sensitivity();
+    let sampling = a.sampling_variance(b) * a.sampling_margin(2.0 * error);
+    let excess = (a.value - b.value).powi(2) / CHI_SQUARED_AT_QUANTILE - sampling;
+    (sensitivity > 0.0 && a.samples > 0.0 && b.samples > 0.0).then(|| excess / sensitivity.powi(2))
+}
+
+/// Returns the pooled relative variance of single shares within their groups, beyond that of sampling.
 pub(crate) fn variance_within<'a>(groups: impl IntoIterator<Item = &'a Vec<Share>>) -> f64 {
-    let (mut sum, mut freedom) = (0.0, 0.0);
+    let mut sum = 0.0;
+    let mut freedom = 0.0;
     for group in groups.into_iter().filter(|group| group.len() > 1) {
         let mean = Share::pooled(group.iter().copied());
         let count = group.len() as f64;
         if mean.sensitivity() > 0.0 {
             let squares: f64 = group.iter().map(|share| (share.value - mean.value).powi(2)).sum();
-            let sampling: f64 = group.iter().map(|share| mean.sensitivity() / share.samples).sum();
-            let sampling =
-                sampling * Share { samples: mean.samples / count, ..mean }.doubt((2.0 / (count - 1.0)).sqrt());
+            let margin = Share { samples: mean.samples / count, ..mean }.sampling_margin((2.0 / (count - 1.0)).sqrt());
+            let sampling = group.iter().map(|share| mean.sensitivity() / share.samples).sum::<f64>() * margin;
             sum += (squares - sampling * (count - 1.0) / count) / mean.sensitivity().powi(2);
             freedom += count - 1.0;
         }
@@ -147,5 +161,19 @@ mod tests {
     fn the_variance_within_groups_matches_a_calculation_by_hand() {
         // (2 · 0.1² − 0.25 / 10,000) / 0.25²
         assert!((variance_within(&[vec![share(0.4), share(0.6)], vec![share(0.9)]]) - 0.3196).abs() < 1e-9);
+    }
+
+    #[test]
+    fn three_differences_give_no_variance() {
+        let variance = |count: usize| excess_variance(vec![[share(0.1), share(0.2)]; count]);
+        assert_eq!([3, 4].map(|count| variance(count) > 0.0), [false, true]);
+    }
+
+    #[test]
+    fn the_same_score_is_variation_only_in_a_function_with_many_samples() {
+        // Both pairs differ by 1.4 standard deviations of sampling.
+        let variance = |hits: [f64; 2]| variance_within(&[hits.map(|hits| share(hits / 10_000.0)).to_vec()]);
+        assert_eq!(variance([16.0, 25.0]), 0.0);
+        assert!(variance([400.0, 440.0]) > 0.0);
     }
 }

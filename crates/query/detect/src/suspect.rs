@@ -1,4 +1,7 @@
-//! A cause of the difference between two sides, before its course over time makes it a finding.
+//! A cause that has passed the tests of a [contrast](crate::contrast). Its history decides whether it becomes a
+//! finding.
+//!
+//! If a function adds 1 core to instances of 4, its `change` is 25 %, and its `part` of the new cost is 20 %.
 
 use std::sync::Arc;
 
@@ -13,12 +16,13 @@ use crate::timeline::progress;
 #[derive(Debug, Clone)]
 pub(crate) struct Suspect {
     pub(crate) function: Arc<str>,
-    /// The stacks that grew, and their shares on both sides.
+    /// The stacks that grew. They can be only some of those of the function.
     pub(crate) keys: Vec<Key>,
+    /// The share of these stacks on each side.
     pub(crate) levels: Sides<f64>,
-    /// The relative change of the cost of an instance.
+    /// The added cost at equal load, relative to the mean instance of the first side.
     pub(crate) change: f64,
-    /// The part of the second side that the change is.
+    /// The added cost, relative to the second side.
     pub(crate) part: f64,
     pub(crate) site: Site,
     /// Its function and most of its stacks are the runtime's own, as those of a scheduler are.
@@ -44,6 +48,11 @@ impl Suspect {
 
     pub(crate) fn rise(&self) -> f64 {
         self.levels.after - self.levels.before
+    }
+
+    /// Returns the levels of a fall back to the old share.
+    pub(crate) fn levels_of_fall(&self) -> Sides<f64> {
+        Sides { before: self.levels.after, after: self.levels.before }
     }
 
     /// Returns the part of the rise that a share has: 0 at the old level, and 1 at the new one.

@@ -1,11 +1,16 @@
-//! The share or the amount of some stacks over time: when it rose, whether it has fallen back, and whether it is periodic.
+//! The share or the amount of some stacks over time: when it rose, whether it has fallen back, and whether it is
+//! periodic.
+//!
+//! A rise has two *levels*, before and after it. The [`progress`] of a value is its place between them: with levels of
+//! 10 and 20 %, a share of 13 % has a progress of 0.3. Levels are quartiles and medians, so a single spike decides
+//! nothing.
 
 use flamestore_compare::Sides;
 use flamestore_model::time::{DAY_MS, HOUR_MS, MINUTE_MS};
 
 use crate::statistics::{LIKELY_SCORE, Share, median};
 
-/// A fall at the end of the data must have lasted this long.
+/// A fall at the end of the data must have lasted this long. Two low minutes can be a pause, and end no finding.
 const MIN_FALL_MS: i64 = 4 * MINUTE_MS;
 
 #[derive(Debug, Clone, Copy)]
@@ -54,12 +59,13 @@ impl Timeline {
         median(self.within(from_ms, until_ms).iter().map(|point| point.value))
     }
 
-    /// Returns the level of the hour before a point, and the level that lasts from that point on, if a rise may start there.
-    /// The point before it can have a bit of the rise, so it counts only if there is no other.
+    /// Returns the levels of a rise if one starts at a point, which must have at least half of it. The first level is
+    /// the upper quartile of the hour before, and the second one the [lasting level](Timeline::lasting_level). The
+    /// previous point can have a bit of the rise, so it counts only if there is no other.
     pub(crate) fn rise_at(&self, at: usize, lasting_ms: i64) -> Option<Sides<f64>> {
         let last_ms = self.points.get(at.checked_sub(1)?)?.from_ms;
         let earlier = self.within(last_ms - HOUR_MS.max(2 * lasting_ms), last_ms);
-        let before = quartiles(earlier).map_or(self.points[at - 1].value, |[_, high]| high);
+        let before = quartiles(earlier).map_or(self.points[at - 1].value, |quartiles| quartiles.upper);
         let after = self.lasting_level(at, lasting_ms)?;
         (self.points[at].value >= (before + after) / 2.0 && after > before).then_some(Sides { before, after })
     }
@@ -67,8 +73,8 @@ impl Timeline {
     /// Returns the value that three quarters of the time from a point on have, or `None` if that time lacks data.
     fn lasting_level(&self, at: usize, lasting_ms: i64) -> Option<f64> {
         let lasting = self.starting_within(at, lasting_ms);
-        let [low, _] = quartiles(lasting)?;
-        (covered_ms(lasting) >= lasting_ms).then_some(low)
+        let level = quartiles(lasting)?.lower;
+        (covered_ms(lasting) >= lasting_ms).then_some(level)
     }
 
     /// Returns a point and those that start less than `length_ms` after it.
@@ -77,49 +83,64 @@ impl Timeline {
         &later[..later.partition_point(|point| point.from_ms < later[0].from_ms + length_ms)]
     }
 
-    /// Returns the points from which less than a `part` of a rise remains for `lasting_ms`, or until the end of the data.
+    /// Returns the points from which less than a `part` of a rise remains for `lasting_ms`, or until the end of the
+    /// data.
     pub(crate) fn falls(&self, levels: Sides<f64>, part: f64, lasting_ms: i64) -> impl Iterator<Item = usize> {
-        (0..self.points.len()).filter(move |at| {
-            let lasting = self.starting_within(*at, lasting_ms);
-            // A spike counts no more than a higher level.
-            let remaining = lasting.iter().map(|point| progress(levels, point.value).min(1.5));
-            let is_certain = self.points.len() - at > 2 || is_clearly_below(&lasting[0], levels);
-            progress(levels, lasting[0].value) < part
-                && remaining.sum::<f64>() < part * lasting.len() as f64
-                && covered_ms(lasting) >= MIN_FALL_MS
-                && is_certain
-        })
+        (0..self.points.len()).filter(move |at| self.is_low_from(*at, levels, part, lasting_ms))
     }
 
-    /// Returns whether the value also rose at about this time of the day before or after, and was low again between.
-    /// The other rise must last for `lasting_ms`, or for one point.
+    fn is_low_from(&self, at: usize, levels: Sides<f64>, part: f64, lasting_ms: i64) -> bool {
+        let lasting = self.starting_within(at, lasting_ms);
+        // The limit keeps one spike from outweighing many low points.
+        let remaining = lasting.iter().map(|point| progress(levels, point.value).min(1.5));
+        // One or two points at the end of the data can be low by chance.
+        let is_certain = self.points.len() - at > 2 || is_clearly_below(&lasting[0], levels);
+        progress(levels, lasting[0].value) < part
+            && remaining.sum::<f64>() < part * lasting.len() as f64
+            && covered_ms(lasting) >= MIN_FALL_MS
+            && is_certain
+    }
+
+    /// Returns whether a rise repeats on the day before or after. The other rise must have half of its size, and last
+    /// for `lasting_ms` or for one point. Between them, the value must lose half of the rise. Otherwise they are two
+    /// steps.
     pub(crate) fn is_daily(&self, time_ms: i64, levels: Sides<f64>, lasting_ms: i64) -> bool {
-        // A daily job can seem to start this much earlier or later.
-        let reach_ms = self.step_ms.max(HOUR_MS) * 3 / 2;
-        let lowest_before = |time_ms: i64| {
-            self.within(time_ms - reach_ms - self.step_ms, time_ms).iter().map(|point| point.value).reduce(f64::min)
-        };
         let size = levels.after - levels.before;
-        let own_low = lowest_before(time_ms).unwrap_or(levels.before);
-        // The data can begin with the earlier job.
-        let yesterday = (time_ms - DAY_MS, lowest_before(time_ms - DAY_MS).or(Some(own_low)));
-        let tomorrow = (time_ms + DAY_MS, lowest_before(time_ms + DAY_MS));
-        [yesterday, tomorrow].into_iter().any(|(other_ms, low)| {
-            let near = (0..self.points.len()).filter(|at| (self.points[*at].from_ms - other_ms).abs() <= reach_ms);
-            let high = near.filter_map(|at| self.lasting_level(at, lasting_ms.max(1))).reduce(f64::max);
-            let Some((low, high)) = low.zip(high) else { return false };
-            // The value before the later rise must be that before the earlier one. Otherwise there are two steps.
-            let kept = if other_ms < time_ms { own_low - low } else { low - own_low };
-            let rise = if other_ms < time_ms { high - low.min(own_low) } else { high - low };
-            rise >= 0.5 * size && kept < 0.5 * rise.min(size)
-        })
+        let repeats = |rise: f64, kept: f64| rise >= 0.5 * size && kept < 0.5 * rise.min(size);
+        let low_today = self.lowest_before(time_ms).unwrap_or(levels.before);
+        // The data can begin with yesterday's job.
+        let low_yesterday = self.lowest_before(time_ms - DAY_MS).unwrap_or(low_today);
+        if let Some(high) = self.highest_near(time_ms - DAY_MS, lasting_ms)
+            && repeats(high - low_yesterday.min(low_today), low_today - low_yesterday)
+        {
+            return true;
+        }
+        let Some(low_tomorrow) = self.lowest_before(time_ms + DAY_MS) else { return false };
+        let high_tomorrow = self.highest_near(time_ms + DAY_MS, lasting_ms);
+        high_tomorrow.is_some_and(|high| repeats(high - low_tomorrow, low_tomorrow - low_today))
     }
 
-    /// Returns whether the value has had such a rise twice in the day before a time.
+    /// Returns the time by which a daily job can seem to start earlier or later.
+    fn daily_tolerance_ms(&self) -> i64 {
+        self.step_ms.max(HOUR_MS) * 3 / 2
+    }
+
+    fn lowest_before(&self, time_ms: i64) -> Option<f64> {
+        let earlier = self.within(time_ms - self.daily_tolerance_ms() - self.step_ms, time_ms);
+        earlier.iter().map(|point| point.value).reduce(f64::min)
+    }
+
+    fn highest_near(&self, time_ms: i64, lasting_ms: i64) -> Option<f64> {
+        let is_near = |at: &usize| (self.points[*at].from_ms - time_ms).abs() <= self.daily_tolerance_ms();
+        let near = (0..self.points.len()).filter(is_near);
+        near.filter_map(|at| self.lasting_level(at, lasting_ms.max(1))).reduce(f64::max)
+    }
+
+    /// Returns whether the value has had such a rise twice in the day before a time, as an hourly job has.
     pub(crate) fn has_risen_twice_before(&self, time_ms: i64, levels: Sides<f64>) -> bool {
         let is_high = |point: &Point| progress(levels, point.value) >= 0.5;
-        let times = self.points.chunk_by(|a, b| is_high(a) == is_high(b)).map(|points| &points[0]);
-        times.filter(|first| is_high(first) && (1..DAY_MS).contains(&(time_ms - first.from_ms))).count() >= 2
+        let starts = self.points.chunk_by(|a, b| is_high(a) == is_high(b)).map(|points| &points[0]);
+        starts.filter(|first| is_high(first) && (1..DAY_MS).contains(&(time_ms - first.from_ms))).count() >= 2
     }
 }
 
@@ -127,12 +148,17 @@ fn covered_ms(points: &[Point]) -> i64 {
     points.iter().map(|point| point.until_ms - point.from_ms).sum()
 }
 
-/// Returns the values below and above which at most a quarter of some points lie.
-fn quartiles(points: &[Point]) -> Option<[f64; 2]> {
+/// The values below and above which at most a quarter of some points lie.
+struct Quartiles {
+    lower: f64,
+    upper: f64,
+}
+
+fn quartiles(points: &[Point]) -> Option<Quartiles> {
     let mut values = Vec::from_iter(points.iter().map(|point| point.value));
     values.sort_unstable_by(f64::total_cmp);
     let last = values.len().checked_sub(1)?;
-    Some([values[last / 4], values[last - last / 4]])
+    Some(Quartiles { lower: values[last / 4], upper: values[last - last / 4] })
 }
 
 /// Returns whether sampling does not explain that a point is below the new level.

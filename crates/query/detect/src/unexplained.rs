@@ -1,4 +1,8 @@
-//! Lists the deploys whose requests may all cost more. Only counts of requests can tell, so the analysis confirms and sizes them.
+//! Lists the deploys whose requests may all cost more.
+//!
+//! If the instances of a new version cost 30 % more in all functions, they are slower or have more requests. Profiles
+//! cannot tell which. So these deploys are only candidates, which the caller confirms and sizes with counts of
+//! requests.
 
 use flamestore_compare::Sides;
 use flamestore_report::regressions::{ALL_FUNCTIONS, InstanceCount, MeasuredChange};
@@ -12,7 +16,8 @@ use crate::{MIN_CHANGE_OF_ALL, ShareEstimate};
 
 /// Maximum number of deploys that are listed. The latest ones are.
 const MAX_LISTED: usize = 8;
-/// Requests that cost 20 % more add about this much if there are 12 % fewer of them.
+/// The least growth of the cost of an instance. Requests that cost 20 % more add this much if there are 12 % fewer of
+/// them.
 const MIN_GROWTH: f64 = 0.05;
 
 /// The `cost` of a candidate is the whole cost of its version.
@@ -23,27 +28,29 @@ pub(crate) fn deploys(fleet: &Fleet, deploys: &[Deploy]) -> Vec<Finding> {
 
 /// The latest deploy needs no visible growth, because the warm-up of a young baseline can hide it.
 fn candidate(fleet: &Fleet, deploy: &Deploy, is_latest: bool) -> Option<Finding> {
-    let [old, new] = deploy.spans(fleet);
+    let Sides { before: old, after: new } = deploy.spans(fleet);
     let contrast = &deploy.contrast;
     let load = contrast.windows.after.load;
     let explained = deploy.taken_over;
     let change = contrast.cost_ratio() / (1.0 + explained) - 1.0;
-    let error = (1.0 / contrast.shares.before.samples + 1.0 / contrast.shares.after.samples).sqrt();
-    let possible = if is_latest { change.max(MIN_CHANGE_OF_ALL) } else { change };
-    let has_grown = possible.is_finite() && possible >= MIN_GROWTH && possible.ln_1p() >= CLEAR_SCORE * error;
+    let sampling_error = (1.0 / contrast.shares.before.samples + 1.0 / contrast.shares.after.samples).sqrt();
+    let possible_change = if is_latest { change.max(MIN_CHANGE_OF_ALL) } else { change };
+    let has_grown = possible_change.is_finite()
+        && possible_change >= MIN_GROWTH
+        && possible_change.ln_1p() >= CLEAR_SCORE * sampling_error;
     if !has_grown || load.covered_ms < LASTING_MS as f64 || fleet.is_rollback(new, old) {
         return None;
     }
-    let all = fleet.load(&fleet.whole, contrast.windows.after.scope.from_ms, contrast.windows.after.scope.until_ms);
+    let all = fleet.load_of_all(&contrast.windows.after.scope);
     let count = |instances: f64| (instances.round() as u32).max(1);
     Some(Finding {
         function: ALL_FUNCTIONS.to_owned(),
         version: Some(new.name()?),
         previous_version: old.name(),
         since_ms: new.from_ms,
-        ended_ms: Some(new.until_ms).filter(|until_ms| fleet.continues_after(*until_ms)),
+        ended_ms: fleet.as_end(new.until_ms),
         shares: Sides {
-            before: ShareEstimate { share: 1.0, error: 1.96 * error },
+            before: ShareEstimate { share: 1.0, error: 1.96 * sampling_error },
             after: ShareEstimate { share: 1.0, error: 0.0 },
         },
         measured: Some(MeasuredChange::new(explained, 0.0, 0.0, explained)),

@@ -1,16 +1,21 @@
-//! Divides the waiting of a place among its own callers. A program often makes all its calls through one helper, and only
-//! those of some handlers become slow.
+//! Divides the waiting of a place among its own callers.
+//!
+//! A program often makes all its calls through one helper, such as `fetch`, so that is the place of all waiting. If
+//! only the calls from `checkout` become slow, and those from `search` do not, the finding names `checkout`. If all do,
+//! it names `fetch`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use flamestore_compare::{CallSite, Sides, call_sites};
 use flamestore_flamegraph::Tree;
 
-use super::{Demand, MIN_RISE_FACTOR, idle};
+use super::{MIN_RISE_FACTOR, MinRise, idle};
 
-/// A helper can have several layers, such as one for retries.
+/// Maximum number of own callers above a place that are searched. A helper can have several layers, such as one for
+/// retries.
 const MAX_LEVELS: usize = 4;
-/// A caller with a smaller part of the helper's former waiting does not show that the helper is as fast as before.
+/// A caller with a smaller part of the helper's former waiting does not show that the helper is as fast as before. One
+/// with 1 % may only make a rare and different call.
 const MIN_PART: f64 = 0.05;
 
 /// The stacks of a tree that count as waiting.
@@ -47,6 +52,12 @@ impl<'a> Waits<'a> {
 /// The waiting of a place, by its own callers. The nearest is first.
 pub(super) struct Callers<'a>(BTreeMap<Vec<&'a str>, f64>);
 
+/// A caller with its waiting on both sides.
+pub(super) struct CallerWaiting<'a> {
+    pub(super) name: &'a str,
+    pub(super) amounts: Sides<f64>,
+}
+
 impl<'a> Callers<'a> {
     pub(super) fn amount(&self, caller: &str) -> f64 {
         self.0.iter().filter(|(callers, _)| callers.contains(&caller)).map(|(_, amount)| amount).sum()
@@ -57,17 +68,41 @@ impl<'a> Callers<'a> {
     }
 }
 
-/// Returns the callers whose waiting has risen, if that of another one has not. Otherwise the place itself is the cause.
-/// A new caller may only have a new name.
-pub(super) fn risen<'a>(sides: &Sides<Callers<'a>>, demand: Demand) -> Vec<(&'a str, Sides<f64>)> {
+/// Returns the callers whose waiting has risen, if that of another one has not. Otherwise the place itself is the
+/// cause. The callers are those of the nearest level that has several. A new one does not count, because it may only
+/// have a new name.
+pub(super) fn risen<'a>(sides: &Sides<Callers<'a>>, min_rise: MinRise) -> Vec<CallerWaiting<'a>> {
     let mut levels = (0..MAX_LEVELS).map(|level| &sides.before.at_level(level) | &sides.after.at_level(level));
-    let callers = levels.find(|callers| callers.len() > 1).unwrap_or_default();
-    let mut amounts = Vec::from_iter(callers.into_iter().map(|it| (it, sides.as_ref().map(|side| side.amount(it)))));
-    let former: f64 = sides.before.0.values().sum();
-    let is_unchanged = |Sides { before, after }: Sides<f64>| {
-        before > MIN_PART * former && after > 0.0 && after < MIN_RISE_FACTOR * before
-    };
-    let has_unchanged = amounts.iter().any(|(_, amounts)| is_unchanged(*amounts));
-    amounts.retain(|(_, amounts)| has_unchanged && amounts.before > 0.0 && demand.is_met(*amounts));
-    amounts
+    let names = levels.find(|names| names.len() > 1).unwrap_or_default();
+    let with_amounts = |name| CallerWaiting { name, amounts: sides.as_ref().map(|side| side.amount(name)) };
+    let mut callers = Vec::from_iter(names.into_iter().map(with_amounts));
+    let former_total: f64 = sides.before.0.values().sum();
+    if !callers.iter().any(|caller| is_unchanged(caller.amounts, former_total)) {
+        return Vec::new();
+    }
+    callers.retain(|caller| caller.amounts.before > 0.0 && min_rise.is_met(caller.amounts));
+    callers
+}
+
+fn is_unchanged(Sides { before, after }: Sides<f64>, former_total: f64) -> bool {
+    before > MIN_PART * former_total && after > 0.0 && after < MIN_RISE_FACTOR * before
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns the risen callers if `checkout` goes from 1 to 10 threads, and `search` has the given ones.
+    fn risen_beside(search: [f64; 2]) -> Vec<&'static str> {
+        let side = |checkout, search| Callers(BTreeMap::from([(vec!["checkout"], checkout), (vec!["search"], search)]));
+        let sides = Sides { before: side(1.0, search[0]), after: side(10.0, search[1]) };
+        risen(&sides, MinRise { factor: 5.0, added: 0.1 }).into_iter().map(|caller| caller.name).collect()
+    }
+
+    #[test]
+    fn a_caller_is_named_only_beside_another_one_that_shows_the_helper_unchanged() {
+        assert_eq!(risen_beside([1.0, 1.2]), ["checkout"]);
+        assert_eq!(risen_beside([1.0, 10.0]), [""; 0]);
+        assert_eq!(risen_beside([0.01, 0.01]), [""; 0]);
+    }
 }

@@ -1,19 +1,25 @@
-//! Finds the times in which a function had a multiple of its usual amount or share.
+//! Finds *episodes*: the times in which a function had a multiple of its usual waiting or share.
 //!
-//! The total does not show them: a thread of a pool waits for work as long as it would wait for a database. So the grid selects
-//! some cells, and shorter parts of these give the start and the end.
-
-use std::sync::Arc;
+//! The total does not show them: a thread of a pool waits for work as long as it would wait for a database. So the
+//! search goes by functions:
+//!
+//! 1. The grid gives the candidates: cells in which a function has clearly more than in the two cells before.
+//! 2. Periodic jobs and episodes that ended before the range are dropped.
+//! 3. For the strongest candidates, the time around the cell is read in shorter parts. These give the start and the
+//!    end.
+//!
+//! An episode of 15 minutes has only a quarter of a cell of an hour, so a candidate needs only a quarter of the least
+//! rise.
 
 use flamestore_compare::Sides;
 use flamestore_model::time::{HOUR_MS, MINUTE_MS};
 
-use super::{Demand, LASTING_MS, MIN_RISE_FACTOR, MIN_WAIT_FACTOR, Rise, end_of_rise};
+use super::{LASTING_MS, MIN_RISE_FACTOR, MIN_WAIT_FACTOR, MinRise, Rise, end_of_rise};
 use crate::fleet::{Fleet, VersionSpan, usual_length};
-use crate::function_shares::{FunctionShares, Key};
+use crate::function_shares::Key;
 use crate::grid::{Grid, divide};
 use crate::history::{History, HistoryScope, ValueMeaning};
-use crate::reader::Reader;
+use crate::reader::{Cell, Reader};
 use crate::statistics::MAX_PART_OF_RISE;
 use crate::steps::MAX_COMPARED;
 use crate::timeline::{Point, Timeline, progress};
@@ -30,34 +36,25 @@ pub(crate) const MIN_SHARE: f64 = 0.1;
 const MIN_SHARE_FACTOR: f64 = 3.0;
 /// An episode lasts this long, so that a job of a few minutes gives no notice.
 const LASTING_SHARE_MS: i64 = 15 * MINUTE_MS;
-/// The times are selected by functions with their callees. These include more than the place that rose, so they grow by less.
-pub(crate) const MIN_FACTOR_OF_PART: f64 = 2.0;
+/// The factor that selects the times. They are found by functions with their callees, which grow by less than the
+/// place: a handler with one of three equal calls five times as slow has 2.3 times its time.
+pub(crate) const MIN_FACTOR_WITH_CALLEES: f64 = 2.0;
 /// Maximum number of the parts of one read.
 const MAX_PARTS: i64 = 30;
-/// An episode can start this long before the cell that shows it.
+/// An episode can start this long before the cell that shows it. One that starts at 9:55 hardly changes the cell from
+/// 9:00.
 const EARLIER_MS: i64 = 10 * MINUTE_MS;
-/// A rise within this time after the start of a version belongs to it.
+/// A rise within this time after the start of a version belongs to it. A slow rollout takes that long to show in all
+/// instances.
 const ROLLOUT_MS: i64 = 15 * MINUTE_MS;
 
-type TimedCell = (HistoryScope, Arc<FunctionShares>);
-
-/// A cell in which a function has risen.
-struct RisenFunction {
-    cell: usize,
-    key: Key,
-    usual: f64,
-    value: f64,
-}
-
-impl RisenFunction {
-    /// Prefers the functions near the cause to their callers, which have the same rise beside other work.
-    fn weight(&self) -> f64 {
-        (self.value - self.usual).powi(2) / self.value
-    }
-}
-
-pub(crate) fn min_waiting(measure: ValueMeaning) -> f64 {
-    MIN_THREADS / measure.unit_seconds.unwrap_or(1.0)
+pub(crate) struct Episodes<'a> {
+    fleet: &'a Fleet,
+    grid: &'a Grid,
+    /// Otherwise the values are the waiting of an instance.
+    is_of_shares: bool,
+    min_rise: MinRise,
+    lasting_ms: i64,
 }
 
 pub(crate) struct Rises<'a> {
@@ -66,23 +63,48 @@ pub(crate) struct Rises<'a> {
     pub(crate) has_more: bool,
 }
 
-pub(crate) struct Episodes<'a> {
-    fleet: &'a Fleet,
-    grid: &'a Grid,
-    is_of_shares: bool,
-    demand: Demand,
-    lasting_ms: i64,
+/// A cell in which a function has risen.
+struct Candidate {
+    cell: usize,
+    key: Key,
+    /// Its higher value in the two cells before, and its value in that cell.
+    levels: Sides<f64>,
+}
+
+impl Candidate {
+    /// Prefers the functions near the cause to their callers, which have the same rise beside other work.
+    fn weight(&self) -> f64 {
+        (self.levels.after - self.levels.before).powi(2) / self.levels.after
+    }
+}
+
+/// The start of an episode.
+struct Start {
+    since_ms: i64,
+    /// The part before the start can have a bit of the episode, so the baseline ends before that part.
+    baseline_until_ms: i64,
+    levels: Sides<f64>,
+}
+
+/// The span that has an episode, and the one that it has replaced if the episode began with it.
+struct Spans<'a> {
+    span: &'a VersionSpan,
+    replaced: Option<&'a VersionSpan>,
+}
+
+pub(crate) fn min_waiting(measure: ValueMeaning) -> f64 {
+    MIN_THREADS / measure.unit_seconds.unwrap_or(1.0)
 }
 
 impl<'a> Episodes<'a> {
     pub(crate) fn of_shares(fleet: &'a Fleet, grid: &'a Grid) -> Self {
-        let demand = Demand { factor: MIN_SHARE_FACTOR, added: MIN_SHARE };
-        Episodes { fleet, grid, is_of_shares: true, demand, lasting_ms: LASTING_SHARE_MS }
+        let min_rise = MinRise { factor: MIN_SHARE_FACTOR, added: MIN_SHARE };
+        Episodes { fleet, grid, is_of_shares: true, min_rise, lasting_ms: LASTING_SHARE_MS }
     }
 
     pub(crate) fn of_waiting(fleet: &'a Fleet, grid: &'a Grid, measure: ValueMeaning) -> Self {
-        let demand = Demand { factor: MIN_WAIT_FACTOR, added: min_waiting(measure) };
-        Episodes { fleet, grid, is_of_shares: false, demand, lasting_ms: LASTING_MS }
+        let min_rise = MinRise { factor: MIN_WAIT_FACTOR, added: min_waiting(measure) };
+        Episodes { fleet, grid, is_of_shares: false, min_rise, lasting_ms: LASTING_MS }
     }
 
     /// Leaves out episodes that have ended before `from_ms`, and cells for which `is_known` holds.
@@ -92,56 +114,43 @@ impl<'a> Episodes<'a> {
         from_ms: i64,
         is_known: impl Fn(&HistoryScope) -> bool,
     ) -> Result<Rises<'a>, H::Error> {
-        let unknown = (1..self.grid.cells.len()).filter(|at| !is_known(&self.grid.cells[*at].0));
-        let mut suspects: Vec<RisenFunction> = unknown.flat_map(|at| self.suspects(at)).collect();
-        suspects.retain(|suspect| self.is_news(suspect, from_ms));
-        suspects.sort_by(|a, b| b.weight().total_cmp(&a.weight()));
-        let mut rises = Vec::new();
-        let mut has_more = false;
-        for examined in 1..=MAX_COMPARED {
-            if suspects.is_empty() {
+        let unknown = (1..self.grid.cells.len()).filter(|at| !is_known(&self.grid.cells[*at].scope));
+        let mut candidates = Vec::from_iter(unknown.flat_map(|at| self.candidates(at)));
+        candidates.retain(|candidate| !self.is_periodic_or_over(candidate, from_ms));
+        candidates.sort_by(|a, b| b.weight().total_cmp(&a.weight()));
+        let mut rises = Rises { examined: Vec::new(), has_more: false };
+        for count in 1..=MAX_COMPARED {
+            if candidates.is_empty() {
                 break;
             }
-            let suspect = suspects.remove(0);
-            // The suspects after one without an episode are even weaker.
-            let Some(rise) = self.rise(reader, &suspect).await? else { continue };
-            suspects.retain(|other| other.cell != suspect.cell);
-            has_more = examined == MAX_COMPARED && !suspects.is_empty();
-            rises.push(rise);
+            let candidate = candidates.remove(0);
+            if let Some(rise) = self.rise(reader, &candidate).await? {
+                rises.examined.push(rise);
+                candidates.retain(|other| other.cell != candidate.cell);
+                // If the last examined candidate has no episode, the weaker ones hardly have one.
+                rises.has_more = count == MAX_COMPARED && !candidates.is_empty();
+            }
         }
-        Ok(Rises { examined: rises, has_more })
-    }
-
-    /// Returns the value of a function in some cells of one length.
-    fn timeline(&self, cells: &[TimedCell], step_ms: i64, key: Key) -> Timeline {
-        let point = |(scope, cell): &TimedCell| {
-            Point::exact(scope.from_ms, scope.until_ms, cell.share(&[key]).value * self.total(scope))
-        };
-        Timeline { step_ms, points: cells.iter().map(point).collect() }
-    }
-
-    fn total(&self, scope: &HistoryScope) -> f64 {
-        match self.is_of_shares {
-            true => 1.0,
-            false => self.fleet.load(&self.fleet.whole, scope.from_ms, scope.until_ms).per_instance(),
-        }
+        Ok(rises)
     }
 
     /// Returns the three clearest rises of a cell. The first can be a gradual effect, such as more idle connections.
-    fn suspects(&self, at: usize) -> Vec<RisenFunction> {
-        let (scope, cell) = &self.grid.cells[at];
+    fn candidates(&self, at: usize) -> Vec<Candidate> {
+        let Cell { scope, shares } = &self.grid.cells[at];
         let total = self.total(scope);
         let earlier = &self.grid.cells[at.saturating_sub(2)..at];
-        let earlier: Vec<(&FunctionShares, f64)> =
-            earlier.iter().map(|(scope, cell)| (&**cell, self.total(scope))).collect();
-        let min_added = self.demand.added * (self.lasting_ms as f64 / scope.length() as f64).min(1.0);
-        let suspect = |(key, share): (Key, f64)| {
-            let usual = earlier.iter().map(|(cell, total)| cell.share(&[key]).value * total).fold(0.0, f64::max);
-            RisenFunction { cell: at, key, usual, value: share * total }
-        };
-        let all = cell.shares().filter(|(key, share)| key.is_total() && share * total >= min_added).map(suspect);
-        let has_risen = |it: &RisenFunction| it.value >= MIN_RISE_FACTOR * it.usual && it.value - it.usual >= min_added;
-        let mut risen = Vec::from_iter(all.filter(has_risen));
+        let earlier_totals = Vec::from_iter(earlier.iter().map(|cell| self.total(&cell.scope)));
+        let added = self.min_rise.added * (self.lasting_ms as f64 / scope.length() as f64).min(1.0);
+        let min_rise = MinRise { factor: MIN_RISE_FACTOR, added };
+        let mut risen = Vec::new();
+        for (key, share) in shares.iter().filter(|(key, share)| key.is_total() && share * total >= added) {
+            let values =
+                earlier.iter().zip(&earlier_totals).map(|(cell, total)| cell.shares.share(&[key]).value * total);
+            let levels = Sides { before: values.fold(0.0, f64::max), after: share * total };
+            if min_rise.is_met(levels) {
+                risen.push(Candidate { cell: at, key, levels });
+            }
+        }
         risen.sort_by(|a, b| b.weight().total_cmp(&a.weight()));
         // The callers and callees of a function have about its rise.
         risen.dedup_by(|later, kept| later.weight() > 0.8 * kept.weight());
@@ -149,16 +158,93 @@ impl<'a> Episodes<'a> {
         risen
     }
 
-    /// Returns false for a periodic job, and for an episode that has ended before `from_ms`.
-    fn is_news(&self, suspect: &RisenFunction, from_ms: i64) -> bool {
-        let timeline = self.timeline(&self.grid.cells, self.grid.step_ms, suspect.key);
-        let time_ms = timeline.points[suspect.cell].from_ms;
-        let levels = Sides { before: suspect.usual, after: suspect.value };
-        let is_periodic = timeline.is_daily(time_ms, levels, 0) || timeline.has_risen_twice_before(time_ms, levels);
-        !is_periodic && end_of_rise(&timeline.during(time_ms, from_ms - timeline.step_ms / 2), levels).is_none()
+    /// Returns whether a candidate is a daily or hourly job, or has ended before `from_ms`.
+    fn is_periodic_or_over(&self, candidate: &Candidate, from_ms: i64) -> bool {
+        let timeline = self.timeline(&self.grid.cells, self.grid.step_ms, candidate.key);
+        let time_ms = timeline.points[candidate.cell].from_ms;
+        timeline.is_daily(time_ms, candidate.levels, 0)
+            || timeline.has_risen_twice_before(time_ms, candidate.levels)
+            || end_of_rise(&timeline.during(time_ms, from_ms - timeline.step_ms / 2), candidate.levels).is_some()
     }
 
-    /// Returns the values of a function in the parts of a time.
+    /// Returns the sides of the episode of a candidate: the hour before it, and up to 30 minutes of it.
+    async fn rise<H: History>(
+        &self,
+        reader: &mut Reader<'_, H>,
+        candidate: &Candidate,
+    ) -> Result<Option<Rise<'a>>, H::Error> {
+        let Some(Start { since_ms, baseline_until_ms, levels }) = self.start(reader, candidate).await? else {
+            return Ok(None);
+        };
+        let ended_ms = self.end(reader, candidate.key, since_ms + self.lasting_ms, levels).await?;
+        let Some(Spans { span, replaced }) = self.spans(since_ms) else { return Ok(None) };
+        let before = replaced.unwrap_or(span).scope(baseline_until_ms - HOUR_MS, baseline_until_ms);
+        let after = span.scope(since_ms, ended_ms.unwrap_or(i64::MAX).min(since_ms + SIDE_MS));
+        let has_baseline = before.length() >= LASTING_MS / 2;
+        Ok(has_baseline.then_some(Rise { span, replaced, before, after, since_ms, ended_ms, min_rise: self.min_rise }))
+    }
+
+    /// Returns the first part in or just before the cell of a candidate from which its function stays high.
+    async fn start<H: History>(
+        &self,
+        reader: &mut Reader<'_, H>,
+        candidate: &Candidate,
+    ) -> Result<Option<Start>, H::Error> {
+        let cell = &self.grid.cells[candidate.cell].scope;
+        let earliest_ms = cell.from_ms - EARLIER_MS;
+        // A short cell can end within a part, so that the first whole part of the episode follows it.
+        let latest_ms = cell.until_ms.max(cell.from_ms + EARLIER_MS / 2);
+        let parts = self.parts(reader, candidate.key, earliest_ms - HOUR_MS, latest_ms + self.lasting_ms).await?;
+        let min_rise = MinRise { factor: MIN_FACTOR_WITH_CALLEES, ..self.min_rise };
+        for at in 2..parts.points.len() {
+            let since_ms = parts.points[at].from_ms;
+            if (earliest_ms..latest_ms).contains(&since_ms)
+                && let Some(levels) = parts.rise_at(at, self.lasting_ms)
+                && min_rise.is_met(levels)
+            {
+                return Ok(Some(Start { since_ms, baseline_until_ms: parts.points[at - 1].from_ms, levels }));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Returns the time after `from_ms` at which a function has fallen back. The grid shows about when, and shorter
+    /// parts exactly.
+    async fn end<H: History>(
+        &self,
+        reader: &mut Reader<'_, H>,
+        key: Key,
+        from_ms: i64,
+        levels: Sides<f64>,
+    ) -> Result<Option<i64>, H::Error> {
+        let step_ms = self.grid.step_ms;
+        let later = &self.grid.cells[self.grid.cells.partition_point(|cell| cell.scope.from_ms < from_ms)..];
+        let about_ms = end_of_rise(&self.timeline(later, step_ms, key), levels);
+        let until_ms = about_ms.map_or(self.fleet.whole.until_ms, |about_ms| about_ms + step_ms.max(LASTING_MS));
+        let parts = self.parts(reader, key, from_ms.max(until_ms - 3 * step_ms - LASTING_MS), until_ms).await?;
+        // A pause of some minutes is no end.
+        let last_high = parts.points.iter().rfind(|part| progress(levels, part.value) >= MAX_PART_OF_RISE);
+        let rest = parts.during(last_high.map_or(from_ms, |part| part.until_ms), until_ms);
+        Ok(end_of_rise(&rest, levels).or(about_ms))
+    }
+
+    /// Prefers the newest span that began with an episode, and otherwise takes the one with the most instances.
+    fn spans(&self, since_ms: i64) -> Option<Spans<'a>> {
+        let fleet = self.fleet;
+        let until_ms = since_ms + self.lasting_ms;
+        for span in fleet.spans.iter().rev() {
+            if (since_ms - ROLLOUT_MS..until_ms).contains(&span.from_ms)
+                && span.until_ms >= until_ms
+                && let Some(old) = fleet.predecessor(span)
+            {
+                return Some(Spans { span, replaced: Some(&fleet.spans[old]) });
+            }
+        }
+        let size = |span: &VersionSpan| fleet.load(span, since_ms, until_ms).instance_ms;
+        Some(Spans { span: fleet.spans.iter().max_by(|a, b| size(a).total_cmp(&size(b)))?, replaced: None })
+    }
+
+    /// Reads the values of a function in the parts of a time.
     async fn parts<H: History>(
         &self,
         reader: &mut Reader<'_, H>,
@@ -174,62 +260,16 @@ impl<'a> Episodes<'a> {
         Ok(self.timeline(&cells, step_ms, key))
     }
 
-    async fn rise<H: History>(
-        &self,
-        reader: &mut Reader<'_, H>,
-        suspect: &RisenFunction,
-    ) -> Result<Option<Rise<'a>>, H::Error> {
-        let cell = &self.grid.cells[suspect.cell].0;
-        let earliest_ms = cell.from_ms - EARLIER_MS;
-        // A short cell can end within a part, so that the first whole part of the episode follows it.
-        let latest_ms = cell.until_ms.max(cell.from_ms + EARLIER_MS / 2);
-        let parts = self.parts(reader, suspect.key, earliest_ms - HOUR_MS, latest_ms + self.lasting_ms).await?;
-        let mut starts =
-            (2..parts.points.len()).filter(|at| (earliest_ms..latest_ms).contains(&parts.points[*at].from_ms));
-        let demand = Demand { factor: MIN_FACTOR_OF_PART, ..self.demand };
-        let rise_at = |at: usize| parts.rise_at(at, self.lasting_ms).filter(|levels| demand.is_met(*levels));
-        let Some((at, levels)) = starts.find_map(|at| Some((at, rise_at(at)?))) else { return Ok(None) };
-        let since_ms = parts.points[at].from_ms;
-        let ended_ms = self.end(reader, suspect.key, since_ms + self.lasting_ms, levels).await?;
-        let until_ms = ended_ms.unwrap_or(i64::MAX).min(since_ms + SIDE_MS);
-        let Some((span, replaced)) = self.spans(since_ms) else { return Ok(None) };
-        // The part before the start can have a bit of the episode.
-        let baseline_ms = parts.points[at - 1].from_ms;
-        let before = replaced.unwrap_or(span).scope(baseline_ms - HOUR_MS, baseline_ms);
-        let has_baseline = before.length() >= LASTING_MS / 2;
-        let after = span.scope(since_ms, until_ms);
-        Ok(has_baseline.then_some(Rise { span, replaced, before, after, since_ms, ended_ms, demand: self.demand }))
+    /// Returns the values of a function in some cells of one length.
+    fn timeline(&self, cells: &[Cell], step_ms: i64, key: Key) -> Timeline {
+        let points = cells.iter().map(|Cell { scope, shares }| {
+            Point::exact(scope.from_ms, scope.until_ms, shares.share(&[key]).value * self.total(scope))
+        });
+        Timeline { step_ms, points: points.collect() }
     }
 
-    /// Returns the time after `from_ms` at which a function has fallen back. The grid shows about when, and shorter parts exactly.
-    async fn end<H: History>(
-        &self,
-        reader: &mut Reader<'_, H>,
-        key: Key,
-        from_ms: i64,
-        levels: Sides<f64>,
-    ) -> Result<Option<i64>, H::Error> {
-        let step_ms = self.grid.step_ms;
-        let later = &self.grid.cells[self.grid.cells.partition_point(|(scope, _)| scope.from_ms < from_ms)..];
-        let about_ms = end_of_rise(&self.timeline(later, step_ms, key), levels);
-        let until_ms = about_ms.map_or(self.fleet.whole.until_ms, |about_ms| about_ms + step_ms.max(LASTING_MS));
-        let parts = self.parts(reader, key, from_ms.max(until_ms - 3 * step_ms - LASTING_MS), until_ms).await?;
-        // A pause of some minutes is no end.
-        let last_high = parts.points.iter().rfind(|part| progress(levels, part.value) >= MAX_PART_OF_RISE);
-        let rest = parts.during(last_high.map_or(from_ms, |part| part.until_ms), until_ms);
-        Ok(end_of_rise(&rest, levels).or(about_ms))
-    }
-
-    /// Returns the span that has an episode, and the one that it has replaced if it began with it.
-    fn spans(&self, since_ms: i64) -> Option<(&'a VersionSpan, Option<&'a VersionSpan>)> {
-        let fleet = self.fleet;
-        let until_ms = since_ms + self.lasting_ms;
-        let is_new = |span: &&VersionSpan| {
-            (since_ms - ROLLOUT_MS..until_ms).contains(&span.from_ms) && span.until_ms >= until_ms
-        };
-        let with_predecessor = |span: &'a VersionSpan| Some((span, Some(&fleet.spans[fleet.predecessor(span)?])));
-        let size = |span: &&VersionSpan| fleet.load(span, since_ms, until_ms).profiled;
-        let largest = || Some((fleet.spans.iter().max_by(|a, b| size(a).total_cmp(&size(b)))?, None));
-        fleet.spans.iter().rev().filter(is_new).find_map(with_predecessor).or_else(largest)
+    /// Returns the factor that turns a share into a value.
+    fn total(&self, scope: &HistoryScope) -> f64 {
+        if self.is_of_shares { 1.0 } else { self.fleet.load_of_all(scope).per_instance() }
     }
 }

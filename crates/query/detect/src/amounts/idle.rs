@@ -1,4 +1,12 @@
 //! Removes the threads that wait for work from a tree. They wait longer when a service has less to do.
+//!
+//! A worker and a handler can wait in the same function, so the callers decide. A worker waits in the first or second
+//! own function of its thread:
+//!
+//! ```text
+//!   Thread.run ; Pool.start ; Worker.loop ; Queue.take       idle
+//!   conn.serve ; main.checkout ; runtime.chanrecv            a handler, because a framework calls it
+//! ```
 
 use flamestore_flamegraph::Tree;
 use flamestore_model::frame::CodeKind;
@@ -23,10 +31,13 @@ pub(super) fn without_parked_threads(tree: &Tree) -> Vec<i64> {
 enum Position {
     /// Code that starts threads.
     Start,
-    /// The first own function of a thread, and the second. The first is often only a closure.
+    /// The first own function of a thread. It is often only a closure.
     Entry,
+    /// The second one.
     Loop,
+    /// One of these two waits for a queue here.
     Idle,
+    /// All other frames.
     Work,
 }
 
@@ -37,7 +48,8 @@ pub(super) fn without_idle_workers(tree: &Tree) -> Vec<i64> {
     values.map(|(value, position)| if position == Position::Idle { 0 } else { *value }).collect()
 }
 
-/// Returns whether a function is called only at the start of threads of its own. So it handles no request.
+/// Returns whether a function is called only at the start of threads of its own, so that it handles no request. In a
+/// tree without own code, that is assumed.
 pub(super) fn is_loop_of_threads(tree: &Tree, function: &str) -> bool {
     let mut of_function = (0..).zip(positions(tree)).skip(1).filter(|(node, _)| tree.name_of(*node) == function);
     let has_own_code = || (1..tree.parents().len() as u32).any(|node| tree.is_own_code(node) == Some(true));

@@ -1,9 +1,12 @@
 //! Finds the places that have a multiple of their former share.
+//!
+//! A place counts if its rise exceeds sampling, and if its cost has grown too. If it goes from 10 to 40 % of an
+//! instance that now needs 1.5 cores, it has added 0.5 cores: without them, it would still have 10 %.
 
 use flamestore_compare::{Sides, runtime_work};
 use flamestore_report::regressions::MeasuredChange;
 
-use super::{MIN_RISE_FACTOR, RiseSides, RisenPlace, gainers, neighbour_if_risen};
+use super::{MIN_RISE_FACTOR, RiseSides, RisenPlace, neighbour_if_risen, places_with_gain};
 use crate::effects::{runtime_change, runtime_share};
 use crate::finding::Evidence;
 use crate::function_shares::Key;
@@ -14,13 +17,13 @@ pub(crate) fn risen_places(sides: &RiseSides<'_>) -> Vec<RisenPlace> {
     let totals = sides.totals;
     let places = sides.trees.as_ref().map(|tree| AmountsByPlace::from_tree(tree, tree.self_values(), 1.0, None));
     let mut risen = Vec::new();
-    for (function, Sides { before, after }) in gainers(&places, sides.rise.demand) {
+    for (function, Sides { before, after }) in places_with_gain(&places, sides.rise.min_rise) {
         let Some(neighbour) = neighbour_if_risen(&places, function, sides.rise) else { continue };
         let with_callees = sides.shares_of(function);
-        let is_certain = with_callees.before.score(with_callees.after, 0.0) >= CERTAIN_SCORE;
+        let exceeds_sampling = with_callees.before.score(with_callees.after, 0.0) >= CERTAIN_SCORE;
         // A share also rises if the rest falls.
         let has_more_cost = after * totals.after >= MIN_RISE_FACTOR * before * totals.before;
-        if is_certain && has_more_cost {
+        if exceeds_sampling && has_more_cost {
             let added = totals.after * (after - before) / (1.0 - before);
             risen.push(RisenPlace {
                 function: function.to_owned(),

@@ -1,4 +1,7 @@
 //! Finds the places that wait a multiple of their former time, in profiles that also have idle threads.
+//!
+//! [Idle workers](idle) do not count. If a place is a shared helper, its [callers] are named instead. A new loop that
+//! sleeps is no finding.
 
 use std::cell::LazyCell;
 
@@ -6,11 +9,12 @@ use flamestore_compare::Sides;
 use flamestore_flamegraph::Tree;
 
 use super::callers::{self, Waits};
-use super::{RiseSides, RisenPlace, gainers, idle, neighbour_if_risen};
+use super::{RiseSides, RisenPlace, idle, neighbour_if_risen, places_with_gain};
 use crate::history::ValueMeaning;
 use crate::places::{AmountsByPlace, Neighbour};
 
-/// The part of one thread by which the waiting of idle ones can differ from their number.
+/// The part of one thread by which the waiting of idle ones can differ from their number. A new loop with 1.98 threads
+/// is two that sleep, and one with 1.6 waits for something.
 const MAX_WORK_OF_IDLE_THREADS: f64 = 0.03;
 
 pub(crate) fn risen_places(sides: &RiseSides<'_>) -> Vec<RisenPlace> {
@@ -18,12 +22,12 @@ pub(crate) fn risen_places(sides: &RiseSides<'_>) -> Vec<RisenPlace> {
     let places = Sides::from_fn(|side| places(&trees[side], totals[side]));
     let waits = LazyCell::new(|| Sides::from_fn(|side| Waits::of(&trees[side], totals[side])));
     let mut risen = Vec::new();
-    for (function, amounts) in gainers(&places, rise.demand) {
+    for (function, amounts) in places_with_gain(&places, rise.min_rise) {
         let of_callers = Sides::from_fn(|side| waits[side].callers(function));
-        let callers = callers::risen(&of_callers, rise.demand);
-        for (caller, amounts) in &callers {
+        let callers = callers::risen(&of_callers, rise.min_rise);
+        for caller in &callers {
             let helper = Neighbour { call: Some(function.to_owned()), caller: None };
-            risen.push(sides.waiting_place(caller, helper, *amounts));
+            risen.push(sides.waiting_place(caller.name, helper, caller.amounts));
         }
         if callers.is_empty()
             && let Some(neighbour) = neighbour_if_risen(&places, function, rise)

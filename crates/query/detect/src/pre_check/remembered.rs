@@ -20,7 +20,7 @@ pub(super) struct Usual {
     pub(super) windows_above: u8,
 }
 
-/// The hash of a function, and the fields of its [`Usual`].
+/// The stored form of a function: its hash, and the fields of its [`Usual`] in their order.
 type Packed = (u32, u16, u16, u8);
 
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -29,11 +29,7 @@ pub(super) struct Remembered(Vec<Packed>);
 
 impl Remembered {
     pub(super) fn of(functions: impl Iterator<Item = (Key, Usual)>) -> Remembered {
-        let units = |share: f64| (share / UNIT).round() as u16;
-        let pack = |(key, usual): (Key, Usual)| {
-            (hash_of(key), units(usual.share), units(usual.deviation), usual.windows_above)
-        };
-        Remembered(functions.map(pack).collect())
+        Remembered(functions.map(|(key, usual)| pack(key, usual)).collect())
     }
 
     pub(super) fn get(&self, key: Key) -> Option<Usual> {
@@ -50,12 +46,17 @@ impl Remembered {
 
 /// Returns the functions that are worth remembering.
 pub(super) fn largest_functions(window: &FunctionShares) -> Vec<(Key, f64)> {
-    let mut shares: Vec<(Key, f64)> = window.shares().filter(|(key, _)| key.is_total()).collect();
+    let mut shares: Vec<(Key, f64)> = window.iter().filter(|(key, _)| key.is_total()).collect();
     shares.sort_by(|(_, a), (_, b)| b.total_cmp(a));
     // Of a chain of functions with the same stacks, one is enough.
     shares.dedup_by(|(_, a), (_, b)| a == b);
     shares.truncate(MAX_FUNCTIONS);
     shares
+}
+
+fn pack(key: Key, usual: Usual) -> Packed {
+    let units = |share: f64| (share / UNIT).round() as u16;
+    (hash_of(key), units(usual.share), units(usual.deviation), usual.windows_above)
 }
 
 fn hash_of(key: Key) -> u32 {

@@ -1,4 +1,7 @@
 //! Compares each young version with its predecessor, at a few ages.
+//!
+//! In the first quarter of an hour, a function must add 3 %, since the full analysis reports no small change during a
+//! warm-up. After 30 minutes and after two hours, the smallest cause counts.
 
 use flamestore_compare::MIN_CAUSE;
 use flamestore_model::time::{HOUR_MS, MINUTE_MS};
@@ -6,24 +9,25 @@ use serde::{Deserialize, Serialize};
 
 use super::has_risen;
 use crate::contrast::MIN_SAMPLES;
-use crate::fleet::Fleet;
+use crate::fleet::{Fleet, VersionSpan};
+use crate::function_shares::FunctionShares;
 use crate::history::{History, HistoryScope, ValueMeaning};
 use crate::reader::shares_of_all;
 use crate::{canary, deploys};
 
 /// A comparison of a new version with the old one.
-struct Look {
+struct Checkpoint {
     age_ms: i64,
     /// The smallest rise that counts.
     min_change: f64,
 }
 
-const LOOKS: [Look; 5] = [
-    Look { age_ms: deploys::MIN_AGE_MS, min_change: 0.03 },
-    Look { age_ms: 9 * MINUTE_MS, min_change: 0.03 },
-    Look { age_ms: 14 * MINUTE_MS, min_change: 0.03 },
-    Look { age_ms: 30 * MINUTE_MS, min_change: MIN_CAUSE },
-    Look { age_ms: 2 * HOUR_MS, min_change: MIN_CAUSE },
+const CHECKPOINTS: [Checkpoint; 5] = [
+    Checkpoint { age_ms: deploys::MIN_AGE_MS, min_change: 0.03 },
+    Checkpoint { age_ms: 9 * MINUTE_MS, min_change: 0.03 },
+    Checkpoint { age_ms: 14 * MINUTE_MS, min_change: 0.03 },
+    Checkpoint { age_ms: 30 * MINUTE_MS, min_change: MIN_CAUSE },
+    Checkpoint { age_ms: 2 * HOUR_MS, min_change: MIN_CAUSE },
 ];
 /// Maximum number of remembered versions.
 const MAX_VERSIONS: usize = 16;
@@ -31,19 +35,21 @@ const MAX_VERSIONS: usize = 16;
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub(super) struct VersionsCheck {
-    versions: Vec<Seen>,
+    versions: Vec<RunningVersion>,
 }
 
 /// A version that runs.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-struct Seen {
+struct RunningVersion {
     version: String,
     first_ms: i64,
-    /// The version that it replaced, until all looks are taken.
+    /// The version that it replaced, until the last checkpoint.
     previous: Option<String>,
-    looks: usize,
-    /// The cost of an instance of that version, while it still ran.
+    /// The number of checkpoints that it has passed.
+    #[serde(rename = "looks")]
+    passed: usize,
+    /// The cost of an instance of the previous version, while that still ran.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     previous_cost: Option<f64>,
 }
@@ -60,48 +66,63 @@ impl VersionsCheck {
     ) -> Result<bool, H::Error> {
         self.note_versions(fleet);
         let mut is_slower = false;
-        for seen in &mut self.versions {
-            let looks = LOOKS.iter().filter(|look| seen.first_ms + look.age_ms <= until_ms).count();
-            if looks <= seen.looks {
+        for running in &mut self.versions {
+            let reached = CHECKPOINTS.iter().filter(|it| running.first_ms + it.age_ms <= until_ms).count();
+            if reached <= running.passed {
                 continue;
             }
-            let Some(previous) = seen.previous.clone() else { continue };
-            let before = HistoryScope::of_version(&previous, seen.first_ms - HOUR_MS, until_ms);
-            let after = HistoryScope::of_version(&seen.version, seen.first_ms, until_ms);
+            let Some(previous) = &running.previous else { continue };
+            let before = HistoryScope::of_version(previous, running.first_ms - HOUR_MS, until_ms);
+            let after = HistoryScope::of_version(&running.version, running.first_ms, until_ms);
             let [before, after] = &shares_of_all(history, measure, &[before, after]).await?[..] else { continue };
-            let min_change = LOOKS[looks - 1].min_change.max(min_change);
-            let has_risen = |(key, _)| has_risen(before, after, key, min_change);
-            // The full analysis also finds a baseline beyond a long gap.
-            is_slower |=
-                after.samples >= MIN_SAMPLES && (before.samples < MIN_SAMPLES || after.shares().any(has_risen));
-            let [old, new] = [&previous, &seen.version].map(|version| recent_cost(fleet, version, until_ms));
-            let costs = old.or(seen.previous_cost).zip(new);
-            is_slower |= costs.is_some_and(|(old, new)| new / old - 1.0 >= canary::MIN_CHANGE);
-            seen.looks = looks;
-            if looks == LOOKS.len() {
-                seen.previous = None;
+            is_slower |= may_have_slower_function(before, after, CHECKPOINTS[reached - 1].min_change.max(min_change));
+            is_slower |= running.costs_more_than(previous, fleet, until_ms);
+            running.passed = reached;
+            if reached == CHECKPOINTS.len() {
+                running.previous = None;
             }
         }
         Ok(is_slower)
     }
 
+    /// Keeps the latest versions of a timeline, and forgets all others.
     fn note_versions(&mut self, fleet: &Fleet) {
         let known = std::mem::take(&mut self.versions);
         let mut spans: Vec<_> = fleet.spans.iter().collect();
         spans.sort_by_key(|span| (-span.until_ms, -span.from_ms));
         for span in spans.into_iter().take(MAX_VERSIONS) {
-            let seen = known.iter().find(|seen| seen.version == span.version).cloned().unwrap_or_else(|| {
-                let old = fleet.predecessor(span).map(|old| &fleet.spans[old]);
-                let previous = old.map(|old| &old.version).or(known.first().map(|seen| &seen.version)).cloned();
-                let previous_cost =
-                    old.and_then(|old| recent_cost(fleet, &old.version, old.until_ms.min(span.from_ms)));
-                Seen { version: span.version.clone(), first_ms: span.from_ms, previous, looks: 0, previous_cost }
-            });
-            if self.versions.iter().all(|other| other.version != seen.version) {
-                self.versions.push(seen);
+            if self.versions.iter().all(|other| other.version != span.version) {
+                let same = known.iter().find(|running| running.version == span.version).cloned();
+                self.versions.push(same.unwrap_or_else(|| RunningVersion::new(fleet, span, known.first())));
             }
         }
     }
+}
+
+impl RunningVersion {
+    /// After a gap, the timeline lacks the predecessor. The latest known version then stands for it.
+    fn new(fleet: &Fleet, span: &VersionSpan, latest_known: Option<&RunningVersion>) -> RunningVersion {
+        let old = fleet.predecessor(span).map(|old| &fleet.spans[old]);
+        RunningVersion {
+            version: span.version.clone(),
+            first_ms: span.from_ms,
+            previous: old.map(|old| &old.version).or(latest_known.map(|known| &known.version)).cloned(),
+            passed: 0,
+            previous_cost: old.and_then(|old| recent_cost(fleet, &old.version, old.until_ms.min(span.from_ms))),
+        }
+    }
+
+    fn costs_more_than(&self, previous: &str, fleet: &Fleet, until_ms: i64) -> bool {
+        let old = recent_cost(fleet, previous, until_ms).or(self.previous_cost);
+        let new = recent_cost(fleet, &self.version, until_ms);
+        old.zip(new).is_some_and(|(old, new)| new / old - 1.0 >= canary::MIN_CHANGE)
+    }
+}
+
+/// Without a baseline it is true, because the full analysis also finds one beyond a long gap.
+fn may_have_slower_function(before: &FunctionShares, after: &FunctionShares, min_change: f64) -> bool {
+    after.samples >= MIN_SAMPLES
+        && (before.samples < MIN_SAMPLES || after.iter().any(|(key, _)| has_risen(before, after, key, min_change)))
 }
 
 fn recent_cost(fleet: &Fleet, version: &str, until_ms: i64) -> Option<f64> {

@@ -1,4 +1,7 @@
 //! Watches for a function that waits much longer than in the window before.
+//!
+//! It must wait twice as long, and add half of what a finding needs, because a rise may fill only half of its first
+//! window.
 
 use serde::{Deserialize, Serialize};
 
@@ -23,8 +26,8 @@ pub(super) struct WaitingCheck {
 }
 
 impl WaitingCheck {
-    /// Returns whether a function waits much longer. It says so once more for the next window, because the rise may be too
-    /// young for its analysis.
+    /// Returns whether a function waits much longer. It says so once more for the next window, because the rise may be
+    /// too young for its analysis.
     pub(super) async fn advance<H: History>(
         &mut self,
         history: &H,
@@ -37,8 +40,8 @@ impl WaitingCheck {
         let total = fleet.load(&fleet.whole, until_ms - WINDOW_MS, until_ms).per_instance();
         let is_longer = |old_share: f64, share: f64| is_longer(old_share * self.total as f64, share * total, measure);
         let functions = largest_functions(&window);
-        let floor = self.functions.share_of_unknown();
-        let remembered = |key: Key| self.functions.get(key).map(|usual| usual.share).or(floor);
+        let unknown_share = self.functions.share_of_unknown();
+        let remembered = |key: Key| self.functions.get(key).map(|usual| usual.share).or(unknown_share);
         let mut has_risen =
             functions.iter().any(|(key, share)| remembered(*key).is_some_and(|old| is_longer(old, *share)));
         if has_risen {
@@ -56,5 +59,5 @@ impl WaitingCheck {
 }
 
 fn is_longer(before: f64, after: f64, measure: ValueMeaning) -> bool {
-    after >= episodes::MIN_FACTOR_OF_PART * before && after - before >= episodes::min_waiting(measure) / 2.0
+    after >= episodes::MIN_FACTOR_WITH_CALLEES * before && after - before >= episodes::min_waiting(measure) / 2.0
 }

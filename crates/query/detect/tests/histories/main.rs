@@ -10,3 +10,4 @@ mod random;
 mod recordings;
 mod service;
 mod situations;
+mod thresholds;

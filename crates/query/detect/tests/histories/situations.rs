@@ -159,10 +159,10 @@ fn two_causes_in_one_version_give_two_findings() {
 }
 
 /// The machine of the first new pod of [`three_pods`].
-const FIRST_NEW: usize = 4;
+pub(crate) const FIRST_NEW: usize = 4;
 
 /// Returns three pods of one core without any drift, in which version 1.1 starts after two hours.
-fn three_pods(edit: impl FnOnce(&mut Plan, [usize; 2])) -> Service {
+pub(crate) fn three_pods(edit: impl FnOnce(&mut Plan, [usize; 2])) -> Service {
     let (mut plan, function) = plan(4 * HOUR);
     (plan.pods, plan.daily_load, plan.mix) = (3, 0.0, 0.0);
     let other = *plan.original.distinct.last().unwrap();
@@ -433,7 +433,7 @@ fn a_screen_goes_on_after_its_clock_was_ahead() {
 }
 
 /// Returns the memory of a service in which a function holds more as its process gets older.
-fn heap(by_age: fn(f64) -> f64, edit: impl FnOnce(&mut Plan)) -> (Service, String) {
+pub(crate) fn heap(by_age: fn(f64) -> f64, edit: impl FnOnce(&mut Plan)) -> (Service, String) {
     let (mut plan, function) = plan(DAY);
     let (name, work) = plan.add_work(function, 3, 1.0);
     work.by_age = Some(by_age);
@@ -642,7 +642,7 @@ fn a_brief_stall_and_twice_the_load_are_no_findings_about_locks() {
 }
 
 /// Returns a service in which own code adds `cost` to the total of 1 at some times.
-fn with_episodes(minutes: usize, cost: f64, method: Method, times: Vec<Range<usize>>) -> (Service, String) {
+pub(crate) fn with_episodes(minutes: usize, cost: f64, method: Method, times: Vec<Range<usize>>) -> (Service, String) {
     let (mut plan, function) = plan(minutes);
     plan.pods = 3;
     let (name, work) = plan.add_work(function, 3, cost);

@@ -1,4 +1,8 @@
 //! Finds the common caller of a growth that is spread over many places.
+//!
+//! In `main;handle;keep;new1` to `main;handle;keep;new20`, each constructor may grow too little for a leak. `keep` has
+//! all their growth, and is nearer to it than `handle`. The growth is one of shares, so neither load nor a wrapper of
+//! all stacks has any.
 
 use std::cmp::Reverse;
 
@@ -10,7 +14,7 @@ use crate::function_shares::{FunctionShares, Key};
 use crate::history::{History, HistoryScope};
 use crate::reader::by_function;
 
-/// A function has a growth if it has this part of it.
+/// A function has a growth if it has this part of it. One of two equal leaks has not, so their caller is tested.
 pub(crate) const MOST: f64 = 0.75;
 
 #[derive(Debug, PartialEq)]
@@ -20,8 +24,17 @@ pub(crate) struct CommonCaller {
     pub(crate) is_own: bool,
 }
 
+/// The greatest one is the best.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Candidate<'a> {
+    is_own: bool,
+    /// Recursion makes a caller deep too, but it has more stacks than its callee.
+    size: Reverse<i64>,
+    depth: u32,
+    name: &'a str,
+}
+
 /// Returns the innermost own function that has most of the gain between two times, or else the innermost of any kind.
-/// The gain is one of shares, so neither load nor a wrapper of all stacks has any.
 pub(crate) async fn common_caller<H: History>(
     history: &H,
     scopes: [HistoryScope; 2],
@@ -37,34 +50,40 @@ fn innermost(before: &Tree, after: &Tree, min_gain: f64) -> Option<CommonCaller>
     let old = FunctionShares::of(before, None, None);
     let new = FunctionShares::of(after, None, None);
     let gain = |key: Key| new.share(&[key]).value - old.share(&[key]).value;
-    let largest = new.shares().filter(|(key, _)| key.is_total()).map(|(key, _)| gain(key)).fold(0.0, f64::max);
-    let sites = call_sites(after);
-    // The stacks below a wrapper of all requests have no own function at first.
-    let mut wraps = vec![false; sites.len()];
-    for (node, parent) in after.parents().iter().enumerate().skip(1).rev() {
-        wraps[*parent as usize] |= wraps[node] || sites[node].own == 0;
-    }
-    let mut depths = vec![0_u32];
-    let mut leads_to_gain = vec![true];
+    let largest_gain = new.iter().filter(|(key, _)| key.is_total()).map(|(key, _)| gain(key)).fold(0.0, f64::max);
+    let min_gain = min_gain.max(MOST * largest_gain);
+    let is_wrapper = wrappers(after);
+    let mut depths = vec![0_u32; is_wrapper.len()];
+    let mut has_gain = vec![true; is_wrapper.len()];
     let mut best = None;
-    for (node, parent) in after.parents().iter().enumerate().skip(1) {
-        let depth = depths[*parent as usize] + 1;
-        depths.push(depth);
+    for node in 1..is_wrapper.len() {
+        let parent = after.parents()[node] as usize;
         let name = after.name_of(node as u32);
+        let key = Key::total(name);
         let kind = after.origin(node as u32).map(|origin| origin.kind);
-        // Places that only share a built-in callee, such as the one in which all goroutines wait, have nothing in common.
-        let is_built_in = matches!(kind, Some(CodeKind::Runtime | CodeKind::StandardLibrary));
-        let is_shared_callee = is_built_in && !leads_to_gain[*parent as usize];
-        let has_gain = !is_shared_callee && gain(Key::total(name)) >= min_gain.max(MOST * largest);
-        leads_to_gain.push(has_gain);
-        if has_gain && kind != Some(CodeKind::Runtime) {
-            // Recursion makes a caller deep too, but it has more stacks than its callee.
-            let size = (new.share(&[Key::total(name)]).value * new.total) as i64;
-            let is_own = after.is_own_code(node as u32) == Some(true) && !wraps[node];
-            best = best.max(Some((is_own, Reverse(size), depth, name)));
+        // Places that only share a built-in callee, such as the one in which all goroutines wait, have nothing in
+        // common.
+        let is_shared_callee = matches!(kind, Some(CodeKind::Runtime | CodeKind::StandardLibrary)) && !has_gain[parent];
+        depths[node] = depths[parent] + 1;
+        has_gain[node] = !is_shared_callee && gain(key) >= min_gain;
+        if has_gain[node] && kind != Some(CodeKind::Runtime) {
+            let is_own = after.is_own_code(node as u32) == Some(true) && !is_wrapper[node];
+            let size = Reverse(new.value(&[key]) as i64);
+            best = best.max(Some(Candidate { is_own, size, depth: depths[node], name }));
         }
     }
-    best.map(|(is_own, .., name)| CommonCaller { function: name.to_owned(), is_own })
+    best.map(|best| CommonCaller { function: best.name.to_owned(), is_own: best.is_own })
+}
+
+/// Returns by node whether some stack below it has no own function at first. That is so below a wrapper of all
+/// requests, such as a middleware, because [`call_sites`] does not count it.
+fn wrappers(tree: &Tree) -> Vec<bool> {
+    let sites = call_sites(tree);
+    let mut is_wrapper = vec![false; sites.len()];
+    for (node, parent) in tree.parents().iter().enumerate().skip(1).rev() {
+        is_wrapper[*parent as usize] |= is_wrapper[node] || sites[node].own == 0;
+    }
+    is_wrapper
 }
 
 #[cfg(test)]

@@ -1,0 +1,93 @@
+//! Turns a suspect into a finding, with the measured change of the cost and its parts.
+//!
+//! If an instance costs 30 % more, that can be 15 % in the suspect, 5 % in other suspects, 4 % in the garbage collector
+//! and 6 % more load. The whole change is measured in the minutes [next to it](nearest_parts), and divided by the
+//! shares.
+
+use flamestore_compare::{STEADIER, Sides};
+use flamestore_report::regressions::{InstanceCount, MeasuredChange, MeasuredRange};
+
+use super::Contrast;
+use crate::effects::runtime_change;
+use crate::finding::{Evidence, Finding};
+use crate::fleet::Fleet;
+use crate::history::HistoryScope;
+use crate::suspect::Suspect;
+use crate::window::{Window, nearest_parts};
+
+/// Numbers of instances.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) struct Exposure {
+    /// Those like the second side, such as all that run the slower version. Not all of them need have the change.
+    pub(crate) exposed: f64,
+    pub(crate) total: f64,
+}
+
+impl Contrast {
+    /// Returns a finding without a version and without an end.
+    pub(crate) fn finding(&self, fleet: &Fleet, suspect: &Suspect, since_ms: i64, exposure: Exposure) -> Finding {
+        Finding {
+            function: suspect.function.to_string(),
+            caller: suspect.site.caller.clone(),
+            call: suspect.site.call.clone(),
+            has_grown_as_whole: suspect.site.has_grown_as_whole,
+            since_ms,
+            shares: suspect.shares,
+            change: suspect.change / suspect.affected,
+            cost: self.windows.after.load.per_instance() * exposure.exposed * suspect.part,
+            instances: InstanceCount {
+                affected: ((exposure.exposed * suspect.affected).round() as u32).max(1),
+                total: (exposure.total.round() as u32).max(1),
+            },
+            scopes: self.scopes_of_finding(),
+            measured: Some(self.measured_change(fleet, suspect)),
+            evidence: Evidence::Share { work: suspect.site.work, is_certain: suspect.is_certain },
+            ..Finding::default()
+        }
+    }
+
+    /// A service without a version label needs no condition on that label.
+    fn scopes_of_finding(&self) -> Sides<HistoryScope> {
+        let scopes = self.scopes();
+        if [&scopes.before, &scopes.after].iter().all(|scope| scope.version.as_deref() == Some("")) {
+            return scopes.map(|scope| HistoryScope { version: None, ..scope });
+        }
+        scopes
+    }
+
+    /// Divides the change of the cost of an instance that has a suspect.
+    fn measured_change(&self, fleet: &Fleet, suspect: &Suspect) -> MeasuredChange {
+        let parts = nearest_parts(fleet, self.windows.as_ref());
+        let ratio_of_one = parts.as_ref().map(|part| part.load.per_instance()).ratio();
+        let ratio_of_all = parts.as_ref().map(|part| part.load.mean()).ratio();
+        // An autoscaler spreads the same load over more instances, each of which then costs as much as before. So the
+        // sum of all instances is measured instead if its load is much steadier.
+        let load_change = |cost_ratio: f64| self.load_ratio_with(cost_ratio).ln().abs();
+        let is_of_all_instances = STEADIER * load_change(ratio_of_all) < load_change(ratio_of_one);
+        let cost_ratio = if is_of_all_instances { ratio_of_all } else { ratio_of_one };
+
+        let in_mean_instance = suspect.part * cost_ratio;
+        let in_affected_instance = in_mean_instance / suspect.affected;
+        let others = self.suspects.iter().filter(|other| other.function != suspect.function && !other.is_of_runtime());
+        let other_functions = others.map(|other| other.part * cost_ratio).sum();
+        let mut runtime = runtime_change(self.runtime, cost_ratio, self.load_ratio_with(cost_ratio));
+        if suspect.is_of_runtime() {
+            runtime = (runtime - in_mean_instance).max(0.0);
+        }
+        let whole = cost_ratio - 1.0 - in_mean_instance + in_affected_instance;
+        MeasuredChange {
+            ranges: Some([range_of(&parts.before), range_of(&parts.after)]),
+            is_of_all_instances,
+            ..MeasuredChange::new(whole, in_affected_instance, runtime, other_functions)
+        }
+    }
+
+    /// Returns the ratio of the load if that of the whole cost is another one than between the windows.
+    fn load_ratio_with(&self, cost_ratio: f64) -> f64 {
+        self.load_ratio * cost_ratio / self.cost_ratio()
+    }
+}
+
+fn range_of(Window { scope, load }: &Window) -> MeasuredRange {
+    MeasuredRange { from_ms: scope.from_ms, until_ms: scope.until_ms, instances: load.instances() }
+}
