@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use crate::causes::{Cause, Causes};
+use crate::ids::{ByFunction, FunctionId};
 use crate::keys::Key;
 use crate::moves::Moves;
 use crate::sides::{Side, Sides};
-use crate::stacks::ROOT;
 
 /// A set of stacks, by the names of its functions.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -45,13 +45,12 @@ impl CauseStacks {
 
     /// Returns the new stacks of a cause that also has old ones. The noise of the old ones does not apply to them.
     pub fn new_part(&self) -> Option<CauseStacks> {
-        let part = || CauseStacks {
+        (self.values.before > 0.0 && self.new_value > 0.0).then(|| CauseStacks {
             sets: self.new_sets.clone(),
             values: Sides { before: 0.0, after: self.new_value },
             replaced: 0.0,
             ..self.clone()
-        };
-        (self.values.before > 0.0 && self.new_value > 0.0).then(part)
+        })
     }
 }
 
@@ -69,39 +68,58 @@ pub struct Explanation {
 }
 
 impl Explanation {
-    pub(crate) fn new(moves: &Moves, causes: &Causes, names: &[Arc<str>]) -> Explanation {
-        let name = |function: u32, side: Side| {
-            let renamed = moves.renamed.get(&function).filter(|_| side == Side::Right);
-            names[*renamed.unwrap_or(&function) as usize].clone()
-        };
-        let stacks_of = |cause: &Cause| {
-            let set = |key: Key, side: Side| match key {
-                Key::Total(function) => StackSet::Total(name(function, side)),
-                Key::SelfValue(function) => StackSet::SelfValue(name(function, side)),
-                Key::Call(caller, callee) => StackSet::Call(name(caller, side), name(callee, side)),
-            };
-            let mut sets: Vec<StackSet> =
-                cause.keys.iter().flat_map(|(key, _)| [set(*key, Side::Left), set(*key, Side::Right)]).collect();
-            sets.dedup();
-            let new = cause.keys.iter().filter(|(_, values)| values.before == 0.0);
-            CauseStacks {
-                names: Sides { before: name(cause.function, Side::Left), after: name(cause.function, Side::Right) },
-                sets,
-                values: cause.values,
-                replaced: cause.replaced,
-                new_sets: new.clone().map(|(key, _)| set(*key, Side::Right)).collect(),
-                new_value: new.map(|(_, values)| values.after).sum(),
-            }
-        };
-        let changes = causes.found.iter().filter(|cause| cause.moved.is_none() && cause.function != ROOT);
-        let moved_work = causes.found.iter().filter(|cause| cause.moved.is_some()).map(|cause| &cause.function);
-        let with_new_name =
-            |old: &u32| (name(*old, Side::Left), moves.renamed.contains_key(old).then(|| name(*old, Side::Right)));
+    pub(crate) fn new(moves: &Moves, causes: &Causes, names: &ByFunction<Arc<str>>) -> Explanation {
+        let names = Names { names, moves };
+        let changes = causes.found.values().filter(|cause| cause.moved.is_none() && cause.function != FunctionId::ROOT);
+        let moved_causes = causes.found.values().filter(|cause| cause.moved.is_some()).map(|cause| cause.function);
+        let moved = moves.moved.keys().copied().chain(moved_causes);
         Explanation {
-            causes: changes.map(stacks_of).collect(),
-            grown: causes.grown.iter().map(stacks_of).collect(),
+            causes: changes.map(|cause| names.stacks_of(cause)).collect(),
+            grown: causes.grown.iter().map(|cause| names.stacks_of(cause)).collect(),
             scale: causes.scale,
-            moved: moves.moved.keys().chain(moved_work).map(with_new_name).collect(),
+            moved: moved.map(|function| (names.of(function, Side::Left), names.if_renamed(function))).collect(),
+        }
+    }
+}
+
+/// Gives functions the names that they have on each side. The search knows a renamed one only by its old name.
+struct Names<'a> {
+    names: &'a ByFunction<Arc<str>>,
+    moves: &'a Moves,
+}
+
+impl Names<'_> {
+    fn of(&self, function: FunctionId, side: Side) -> Arc<str> {
+        match side {
+            Side::Left => self.names[function].clone(),
+            Side::Right => self.names[self.moves.new_name(function)].clone(),
+        }
+    }
+
+    fn if_renamed(&self, function: FunctionId) -> Option<Arc<str>> {
+        self.moves.renamed.get(&function).map(|new| self.names[*new].clone())
+    }
+
+    fn set_of(&self, key: Key, side: Side) -> StackSet {
+        match key {
+            Key::Total(function) => StackSet::Total(self.of(function, side)),
+            Key::SelfValue(function) => StackSet::SelfValue(self.of(function, side)),
+            Key::Call { caller, callee } => StackSet::Call(self.of(caller, side), self.of(callee, side)),
+        }
+    }
+
+    fn stacks_of(&self, cause: &Cause) -> CauseStacks {
+        let on_both_sides = |key: Key| [self.set_of(key, Side::Left), self.set_of(key, Side::Right)];
+        let mut sets: Vec<StackSet> = cause.keys.iter().flat_map(|part| on_both_sides(part.key)).collect();
+        sets.dedup();
+        let new = cause.keys.iter().filter(|part| part.values.before == 0.0);
+        CauseStacks {
+            names: Sides::from_fn(|side| self.of(cause.function, side)),
+            sets,
+            values: cause.values,
+            replaced: cause.replaced,
+            new_sets: new.clone().map(|part| self.set_of(part.key, Side::Right)).collect(),
+            new_value: new.map(|part| part.values.after).sum(),
         }
     }
 }

@@ -1,146 +1,192 @@
-//! The sets of stacks that a comparison tests: those of a function, of its own code, and of each call.
+//! The sets of stacks that a comparison tests: those that contain a function, end in it, or contain a call.
+//!
+//! A stack counts once for each of its keys, also if it is recursive. The stack `a;b;a;b` has the keys `Total(a)`,
+//! `Total(b)`, `SelfValue(b)`, and the calls of `a` by the root, of `b` by `a`, and of `a` by `b`.
 
 use std::ops::AddAssign;
 
 use foldhash::HashMap;
 
-use crate::stacks::{ROOT, Stacks};
+use crate::ids::{ByFunction, ByKey, ByNode, FunctionId, Id, KeyId, NodeId, ids};
+use crate::stacks::Stacks;
 
-/// Marks a node that does not count for a key, because one of its ancestors has the same key.
-const RECURSIVE: u32 = u32::MAX;
+/// Replaces a key of a node if an ancestor has the same key, and so counts its stacks already.
+const RECURSIVE: KeyId = KeyId(u32::MAX);
 
 /// A set of stacks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub(crate) enum Key {
     /// The stacks that contain a function.
-    Total(u32),
+    Total(FunctionId),
     /// The stacks that end in a function.
-    SelfValue(u32),
-    /// The stacks in which the first function calls the second.
-    Call(u32, u32),
+    SelfValue(FunctionId),
+    /// The stacks in which one function directly calls another.
+    Call { caller: FunctionId, callee: FunctionId },
 }
 
 impl Key {
     /// Returns the function that is responsible for a change of these stacks. If only one call of a callee changed,
     /// that is the caller.
-    pub(crate) fn function(self) -> u32 {
+    pub(crate) fn function(self) -> FunctionId {
         match self {
-            Key::Total(function) | Key::SelfValue(function) | Key::Call(function, _) => function,
+            Key::Total(function) | Key::SelfValue(function) | Key::Call { caller: function, .. } => function,
         }
+    }
+
+    pub(crate) fn is_total(self) -> bool {
+        matches!(self, Key::Total(_))
     }
 }
 
-/// Numbers the keys of all trees of a comparison.
+/// Numbers the keys of all trees of a comparison. A key keeps its number when a tree grows or is rebuilt.
 #[derive(Debug, Default)]
 pub(crate) struct Keys {
-    pub(crate) all: Vec<Key>,
-    /// The number of [`Key::Total`] of each function. [`Key::SelfValue`] has the next one.
-    functions: Vec<u32>,
-    calls: HashMap<(u32, u32), u32>,
+    pub(crate) all: ByKey<Key>,
+    /// The number of each [`Key::Total`]. The [`Key::SelfValue`] of the function has the next one.
+    totals: ByFunction<KeyId>,
+    /// By caller and callee.
+    calls: HashMap<(FunctionId, FunctionId), KeyId>,
 }
 
 impl Keys {
-    pub(crate) fn total(&self, function: u32) -> usize {
-        self.functions[function as usize] as usize
+    #[inline]
+    pub(crate) fn total(&self, function: FunctionId) -> KeyId {
+        self.totals[function]
     }
 
-    pub(crate) fn self_value(&self, function: u32) -> usize {
-        self.total(function) + 1
+    #[inline]
+    pub(crate) fn self_value(&self, function: FunctionId) -> KeyId {
+        KeyId(self.total(function).0 + 1)
     }
 
-    pub(crate) fn call(&self, caller: u32, callee: u32) -> Option<usize> {
-        self.calls.get(&(caller, callee)).map(|key| *key as usize)
+    /// Returns `None` for a call that no tree has.
+    pub(crate) fn find(&self, key: Key) -> Option<KeyId> {
+        match key {
+            Key::Total(function) => Some(self.total(function)),
+            Key::SelfValue(function) => Some(self.self_value(function)),
+            Key::Call { caller, callee } => self.calls.get(&(caller, callee)).copied(),
+        }
     }
 
-    /// Returns the number of functions, including the root.
-    pub(crate) fn functions(&self) -> usize {
-        self.functions.len()
+    /// Returns all functions, including the root.
+    pub(crate) fn functions(&self) -> impl Iterator<Item = FunctionId> + Clone + use<> {
+        self.totals.ids()
     }
 
-    /// Adds the keys of a tree.
+    /// Numbers the new keys of a tree, and returns the keys of its nodes.
     pub(crate) fn layout(&mut self, stacks: &Stacks) -> Layout {
-        let last = stacks.function.iter().copied().max().unwrap_or(ROOT);
-        for function in self.functions.len() as u32..=last {
-            self.functions.push(self.all.len() as u32);
-            self.all.extend([Key::Total(function), Key::SelfValue(function)]);
+        self.add_functions(stacks);
+        let mut nodes = ByNode::filled(NodeKeys { total: self.total(FunctionId::ROOT), call: RECURSIVE }, stacks.len());
+        for node in stacks.frames() {
+            let function = stacks.function(node);
+            nodes[node] = NodeKeys { total: self.total(function), call: self.add_call(stacks.caller(node), function) };
         }
-        let mut nodes = vec![[RECURSIVE; 2]; stacks.len()];
-        for (node, keys) in nodes.iter_mut().enumerate().skip(1) {
-            let (caller, callee) = (stacks.caller(node), stacks.function[node]);
-            let call = *self.calls.entry((caller, callee)).or_insert_with(|| {
-                self.all.push(Key::Call(caller, callee));
-                self.all.len() as u32 - 1
-            });
-            *keys = [self.total(callee) as u32, call];
-        }
-        nodes[0][0] = self.total(ROOT) as u32;
+        let mut layout = Layout { nodes };
+        layout.mark_recursion(stacks, self.all.len());
+        layout
+    }
 
-        let mut is_open = vec![false; self.all.len()];
-        let mut path: Vec<u32> = Vec::new();
-        for node in stacks.preorder().into_iter().skip(1) {
-            while let Some(left) = path.pop_if(|last| *last != stacks.parent[node as usize]) {
-                for key in nodes[left as usize].into_iter().filter(|key| *key != RECURSIVE) {
-                    is_open[key as usize] = false;
-                }
-            }
-            for key in &mut nodes[node as usize] {
-                if std::mem::replace(&mut is_open[*key as usize], true) {
-                    *key = RECURSIVE;
-                }
-            }
-            path.push(node);
+    fn add_functions(&mut self, stacks: &Stacks) {
+        let last = stacks.nodes().map(|node| stacks.function(node)).max().unwrap_or(FunctionId::ROOT);
+        for function in ids(self.totals.len()..last.index() + 1) {
+            self.totals.push(self.all.push(Key::Total(function)));
+            self.all.push(Key::SelfValue(function));
         }
-        Layout { nodes }
+    }
+
+    fn add_call(&mut self, caller: FunctionId, callee: FunctionId) -> KeyId {
+        *self.calls.entry((caller, callee)).or_insert_with(|| self.all.push(Key::Call { caller, callee }))
+    }
+}
+
+/// The keys that count all stacks below a node. Each can be [`RECURSIVE`].
+#[derive(Debug, Clone, Copy)]
+struct NodeKeys {
+    /// The total of its function.
+    total: KeyId,
+    /// The call of its function by that of its parent.
+    call: KeyId,
+}
+
+impl NodeKeys {
+    /// Visits those that are not recursive.
+    #[inline]
+    fn for_each(self, mut visit: impl FnMut(KeyId)) {
+        if self.total != RECURSIVE {
+            visit(self.total);
+        }
+        if self.call != RECURSIVE {
+            visit(self.call);
+        }
     }
 }
 
 /// The keys of the nodes of one tree.
 #[derive(Debug, Default)]
 pub(crate) struct Layout {
-    /// The numbers of [`Key::Total`] and of [`Key::Call`].
-    nodes: Vec<[u32; 2]>,
+    nodes: ByNode<NodeKeys>,
 }
 
 impl Layout {
+    /// Walks the tree depth-first, and replaces each key that the path from the root already has.
+    fn mark_recursion(&mut self, stacks: &Stacks, key_count: usize) {
+        let mut is_on_path = ByKey::filled(false, key_count);
+        let mut path: Vec<NodeId> = Vec::new();
+        for node in stacks.preorder().into_iter().skip(1) {
+            while let Some(finished) = path.pop_if(|last| *last != stacks.parent(node)) {
+                self.nodes[finished].for_each(|key| is_on_path[key] = false);
+            }
+            let NodeKeys { total, call } = &mut self.nodes[node];
+            for key in [total, call] {
+                if std::mem::replace(&mut is_on_path[*key], true) {
+                    *key = RECURSIVE;
+                }
+            }
+            path.push(node);
+        }
+    }
+
+    /// Returns the number of nodes.
     pub(crate) fn len(&self) -> usize {
         self.nodes.len()
     }
 
     /// Returns whether no ancestor of a node has its function.
-    pub(crate) fn is_outermost(&self, node: usize) -> bool {
-        self.nodes[node][0] != RECURSIVE
+    pub(crate) fn is_outermost(&self, node: NodeId) -> bool {
+        self.nodes[node].total != RECURSIVE
     }
 
     /// Returns the key of the call that leads to a node, unless an ancestor has the same.
-    pub(crate) fn call(&self, node: usize) -> Option<usize> {
-        Some(self.nodes[node][1]).filter(|key| *key != RECURSIVE).map(|key| key as usize)
+    pub(crate) fn call(&self, node: NodeId) -> Option<KeyId> {
+        Some(self.nodes[node].call).filter(|key| *key != RECURSIVE)
     }
 
-    /// Sums self values by key. A stack counts once for each key. The total of the root has all stacks.
+    /// Sums self values by key.
     pub(crate) fn sums<T: Copy + Default + AddAssign>(
         &self,
         keys: &Keys,
         stacks: &Stacks,
-        self_values: &[T],
-    ) -> Vec<T> {
-        let mut sums = vec![T::default(); keys.all.len()];
-        for (node, total) in stacks.totals(self_values).into_iter().enumerate() {
-            sums[keys.self_value(stacks.function[node])] += self_values[node];
-            for key in self.nodes[node].into_iter().filter(|key| *key != RECURSIVE) {
-                sums[key as usize] += total;
-            }
+        self_values: &ByNode<T>,
+    ) -> ByKey<T> {
+        let totals = stacks.totals(self_values);
+        let mut sums = ByKey::filled(T::default(), keys.all.len());
+        for node in stacks.nodes() {
+            sums[keys.self_value(stacks.function(node))] += self_values[node];
+            let total = totals[node];
+            self.nodes[node].for_each(|key| sums[key] += total);
         }
         sums
     }
 
     /// Returns for each node whether the stacks that end in it belong to a key.
-    pub(crate) fn members(&self, keys: &Keys, stacks: &Stacks, key: usize) -> Vec<bool> {
+    pub(crate) fn members(&self, keys: &Keys, stacks: &Stacks, key: KeyId) -> ByNode<bool> {
         if let Key::SelfValue(function) = keys.all[key] {
-            return stacks.function.iter().map(|other| *other == function).collect();
+            return stacks.nodes().map(|node| stacks.function(node) == function).collect();
         }
-        let mut members = vec![false; stacks.len()];
-        for node in 1..stacks.len() {
-            members[node] = members[stacks.parent[node] as usize] || self.nodes[node].contains(&(key as u32));
+        let mut members = ByNode::filled(false, stacks.len());
+        for node in stacks.frames() {
+            let NodeKeys { total, call } = self.nodes[node];
+            members[node] = members[stacks.parent(node)] || total == key || call == key;
         }
         members
     }

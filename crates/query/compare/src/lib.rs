@@ -10,12 +10,28 @@
 //!    of the `runtime` is no evidence of load.
 //! 5. `load` tests whether most of the remaining work moved together.
 //! 6. [`Comparison`] ranks all functions and returns the rows of a [`Report`](flamestore_report::Report).
+//!
+//! All modules use these terms:
+//!
+//! | term | meaning |
+//! |---|---|
+//! | baseline | the left side, `before`, or the sum of its values |
+//! | key | a set of stacks that is tested: those that contain a function, end in it, or contain a call |
+//! | cost | a value for each instance and second, or for each unit of work in two runs |
+//! | level | a quantity that a program holds, such as its heap |
+//! | scale | the ratio `after / before` of stacks that have not changed. The *expected* scale is that at equal cost |
+//! | change | `after / scale - before`: the growth beyond the scale, in the units of the baseline |
+//! | deviance | the G statistic of some stacks against others, in the unit of the profile |
+//! | dispersion | the deviance that chance causes on average. `deviance / dispersion` is a squared z-score |
+//! | own code | the code of the application, as opposed to its libraries and its runtime |
 
 mod call_sites;
 mod causes;
 mod comparer;
 mod comparison;
 mod explanation;
+mod ids;
+mod joined_tree;
 mod keys;
 mod load;
 mod locator;
@@ -28,6 +44,7 @@ mod setting;
 mod sides;
 mod spread;
 mod stacks;
+mod sums;
 
 pub use call_sites::{CallSite, CallTree, call_sites};
 pub use causes::{MAX_CALLER_SHARE, STEADIER};

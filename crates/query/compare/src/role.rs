@@ -1,13 +1,13 @@
-//! The part that a frame can have in a cause.
+//! The kind of code that a frame belongs to, as far as the choice of a cause depends on it.
 
 use flamestore_flamegraph::{FrameOrigin, Tree};
-use flamestore_model::frame::{CodeKind, is_profiler};
+use flamestore_model::frame::{CodeKind, Frame, OwnCode, is_profiler};
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) enum Role {
     #[default]
     Unknown,
-    /// Also an anonymous function that leaves its work to its caller.
+    /// Own code, and those of its anonymous functions that leave their work to their callers.
     Application,
     Library,
     /// The runtime or the standard library.
@@ -29,4 +29,9 @@ impl Role {
             CodeKind::Runtime | CodeKind::StandardLibrary => Role::BuiltIn,
         }
     }
+}
+
+/// Returns the kind of code that the name of a function shows without its file.
+pub(crate) fn kind_by_name(name: &str) -> CodeKind {
+    Frame { name, ..Frame::default() }.origin(OwnCode::default()).kind
 }

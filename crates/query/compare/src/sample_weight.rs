@@ -1,5 +1,8 @@
 //! Estimates the value of one sample. Sampling noise depends on it.
 //!
+//! Profiles store sums, and not the number of samples. For times, the value of a sample is the period of the profiler, of which
+//! all sums are multiples. For other values, the small stacks of a large profile show it.
+//!
 //! The stored period is only what a file declares: a converter may have written its default. So values that clearly have another
 //! divisor overrule it.
 
@@ -7,61 +10,78 @@ use std::collections::BTreeSet;
 
 use crate::sides::Sides;
 
-/// With fewer different values in few stacks, a common divisor may be a coincidence.
+/// With fewer different values in few stacks, a common divisor may be a coincidence. Two stacks of 150 and 300 ms do not show
+/// a period of 150 ms, but 18 different multiples of 50 ms show one of 50 ms.
 const MIN_DISTINCT: usize = 8;
-/// With this many stacks, a sampled profile has some with a single sample.
+/// With this many stacks, a sampled profile has some with a single sample. So the median of 200 stacks of allocations is about
+/// one sample, while that of 20 can be thousands.
 const MIN_STACKS: usize = 100;
-/// The period in seconds of profiles without a stored one, and the range of periods that profilers use.
+/// The period in seconds of profiles without a stored one, and the range of periods that profilers use: 10 to 10,000 Hz. A
+/// stored period of a second or a nanosecond is the default of a converter.
 const USUAL_PERIOD: f64 = 0.01;
 const PERIODS: std::ops::RangeInclusive<f64> = 0.000_099..=0.101;
-/// The shortest distance between two samples of a heap.
+/// The shortest distance between two samples of a heap. A profile that has a stack of 4 KiB is exact, and not sampled.
 const MIN_HEAP_SAMPLE_BYTES: f64 = (32 << 10) as f64;
-/// The default distance in Go, Python and Node.js.
+/// The default distance in Go, Python and Node.js. A heap whose smallest stack has 50 MiB is sampled at that distance.
 const HEAP_SAMPLE_BYTES: f64 = (512 << 10) as f64;
 /// The JDK takes up to 300 allocation samples a second, and each has the bytes since the one before. Their values differ so much
-/// that they are as precise as 6 to 40 equal ones.
+/// that they are as precise as 6 to 40 equal ones. In a run of six seconds, one sample can add 4 % to a function.
 const THROTTLED_SAMPLES_PER_SECOND: f64 = 10.0;
 
-/// A summary of the self values of one tree.
+/// A summary of the positive self values of one tree.
 #[derive(Debug)]
-pub(crate) struct Values {
+pub(crate) struct ValueSummary {
     total: f64,
+    /// The greatest common divisor.
     divisor: f64,
-    is_coincidence: bool,
+    /// Whether there are too few values to trust the divisor.
+    may_be_coincidence: bool,
     smallest: f64,
     /// `None` if there are few stacks.
     median: Option<f64>,
 }
 
-impl Values {
-    pub(crate) fn of(values: &[i64]) -> Values {
-        let mut values: Vec<u64> = values.iter().filter(|v| **v > 0).map(|v| v.unsigned_abs()).collect();
-        let (count, smallest) = (values.len(), values.iter().min().map_or(1.0, |value| *value as f64));
+impl ValueSummary {
+    pub(crate) fn of(values: &[i64]) -> ValueSummary {
+        let mut values: Vec<u64> =
+            values.iter().filter(|value| **value > 0).map(|value| value.unsigned_abs()).collect();
+        let count = values.len();
+        let smallest = values.iter().min().map_or(1.0, |value| *value as f64);
         let total = values.iter().map(|value| *value as f64).sum();
         // Most values are equal to the divisor, and need no division.
         let divisor =
             values.iter().fold(0, |divisor, value| if *value == divisor { divisor } else { gcd(*value, divisor) });
         let median = (count >= MIN_STACKS).then(|| *values.select_nth_unstable(count / 2).1 as f64);
-        let is_coincidence = count < MIN_STACKS && BTreeSet::from_iter(values).len() < MIN_DISTINCT;
-        Values { total, divisor: divisor.max(1) as f64, is_coincidence, smallest, median }
+        let may_be_coincidence = count < MIN_STACKS && BTreeSet::from_iter(values).len() < MIN_DISTINCT;
+        ValueSummary { total, divisor: divisor.max(1) as f64, may_be_coincidence, smallest, median }
+    }
+
+    fn sample_weight(&self, unit_seconds: Option<f64>, stored: Option<f64>, has_variation: bool) -> f64 {
+        let of_unequal_samples = self.weight_of_unequal_samples(has_variation);
+        match unit_seconds {
+            Some(seconds) => {
+                let usual = usual_period(seconds, stored);
+                self.period(seconds, usual).or(of_unequal_samples).unwrap_or(usual.min(self.smallest))
+            }
+            None => of_unequal_samples.unwrap_or(if self.may_be_coincidence { 1.0 } else { self.divisor }),
+        }
+    }
+
+    /// Returns the period of which all times are multiples. That is the `usual` one if it fits, and the divisor is a
+    /// coincidence or too long for a period. Otherwise it is the divisor, if profilers use such a period.
+    fn period(&self, unit_seconds: f64, usual: f64) -> Option<f64> {
+        let divisor_seconds = self.divisor * unit_seconds;
+        if self.divisor % usual == 0.0 && (self.may_be_coincidence || divisor_seconds > *PERIODS.end()) {
+            Some(usual)
+        } else {
+            PERIODS.contains(&divisor_seconds).then_some(self.divisor)
+        }
     }
 
     /// Samples of allocations and locks have different values. If the variation within a side is known, it shows their
-    /// noise, and the smallest value is enough. Otherwise the median is the safer estimate.
-    fn sample_weight(&self, unit_seconds: Option<f64>, stored: Option<f64>, has_variation: bool) -> f64 {
-        let Values { divisor, is_coincidence, smallest, median, .. } = *self;
-        let unequal = median.map(|median| if has_variation { smallest } else { median });
-        let Some(seconds) = unit_seconds else {
-            return unequal.unwrap_or(if is_coincidence { 1.0 } else { divisor });
-        };
-        let usual = usual_period(seconds, stored);
-        if divisor % usual == 0.0 && (is_coincidence || divisor * seconds > *PERIODS.end()) {
-            usual
-        } else if PERIODS.contains(&(divisor * seconds)) {
-            divisor
-        } else {
-            unequal.unwrap_or(usual.min(smallest))
-        }
+    /// noise, and the smallest value is enough. Otherwise the median is the safer estimate. Few stacks show neither.
+    fn weight_of_unequal_samples(&self, has_variation: bool) -> Option<f64> {
+        self.median.map(|median| if has_variation { self.smallest } else { median })
     }
 }
 
@@ -81,7 +101,7 @@ pub fn heap_period(unit_bytes: f64, stored: Option<f64>) -> f64 {
 /// Returns the value of one sample of a side. Its trees can have different periods; each counts by its total.
 /// `unit_seconds` is the length of the unit if the values are times.
 pub(crate) fn sample_weight(
-    trees: &[Values],
+    trees: &[ValueSummary],
     unit_seconds: Option<f64>,
     stored: Option<f64>,
     has_variation: bool,
@@ -100,7 +120,7 @@ pub(crate) fn throttled_sample(totals: Sides<f64>, seconds: Sides<f64>) -> f64 {
 /// Returns the value of one sample of a heap, unless its values are too small to be sampled. The smallest stack has one
 /// sample, but it can be the sum of several profiles.
 pub(crate) fn heap_sample<'a>(
-    trees: impl Iterator<Item = &'a Values>,
+    trees: impl Iterator<Item = &'a ValueSummary>,
     unit_bytes: f64,
     stored: Option<f64>,
 ) -> Option<f64> {
@@ -112,7 +132,7 @@ pub(crate) fn heap_sample<'a>(
 /// Estimates the value of one sample from the self values of a tree. `unit_seconds` is the length of the unit if the
 /// values are times.
 pub fn sample_value(self_values: &[i64], unit_seconds: Option<f64>, stored: Option<f64>) -> f64 {
-    Values::of(self_values).sample_weight(unit_seconds, stored, unit_seconds.is_some())
+    ValueSummary::of(self_values).sample_weight(unit_seconds, stored, unit_seconds.is_some())
 }
 
 fn gcd(mut a: u64, mut b: u64) -> u64 {
@@ -127,7 +147,7 @@ mod tests {
     use super::*;
 
     fn weight(values: impl IntoIterator<Item = i64>, unit_seconds: Option<f64>) -> f64 {
-        sample_weight(&[Values::of(&values.into_iter().collect::<Vec<_>>())], unit_seconds, None, false).round()
+        sample_weight(&[ValueSummary::of(&values.into_iter().collect::<Vec<_>>())], unit_seconds, None, false).round()
     }
 
     #[test]
@@ -140,7 +160,7 @@ mod tests {
     #[test]
     fn slices_with_different_periods_count_by_their_totals() {
         // 10 s in samples of 10 ms, and 30 s in samples of 50 ms.
-        let slices = [(10, 1000), (50, 600)].map(|(period, samples)| Values::of(&vec![period; samples]));
+        let slices = [(10, 1000), (50, 600)].map(|(period, samples)| ValueSummary::of(&vec![period; samples]));
         assert_eq!(sample_weight(&slices, Some(1e-3), None, true), 40.0);
     }
 
@@ -159,6 +179,17 @@ mod tests {
     fn a_few_round_times_have_the_usual_period() {
         assert_eq!(weight([1_000_000_000, 8_000_000_000], Some(1e-9)), 1e7);
         assert_eq!(weight([100, 800], None), 1.0);
+    }
+
+    #[test]
+    fn a_few_stacks_do_not_show_the_weight_of_unequal_samples() {
+        assert_eq!(weight((0..20).map(|n| 524_288_000 + n), None), 1.0);
+    }
+
+    #[test]
+    fn a_heap_with_a_small_stack_is_exact_and_one_without_has_the_default_distance() {
+        let sample = |smallest: i64| heap_sample([ValueSummary::of(&[smallest, 1 << 30])].iter(), 1.0, None);
+        assert_eq!([4 << 10, 64 << 10, 50 << 20].map(sample), [None, Some(65_536.0), Some(524_288.0)]);
     }
 
     #[test]

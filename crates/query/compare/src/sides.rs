@@ -62,6 +62,17 @@ impl Sides<f64> {
     pub(crate) fn has_empty_side(self) -> bool {
         self.before == 0.0 || self.after == 0.0
     }
+
+    /// Returns the growth beyond `scale`, the ratio of unchanged values, in the units of the left side. If 100 become 300
+    /// while everything else doubles, the change is 50.
+    pub(crate) fn change(self, scale: f64) -> f64 {
+        self.after / scale - self.before
+    }
+
+    /// Returns the amount that both sides have, in the units of the left side.
+    pub(crate) fn overlap(self, scale: f64) -> f64 {
+        self.before.min(self.after / scale)
+    }
 }
 
 impl<T> From<[T; 2]> for Sides<T> {

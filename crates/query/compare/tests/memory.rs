@@ -12,7 +12,9 @@ static HEAP: PeakAlloc = PeakAlloc;
 /// Returns a tree in which each node has `width` children. Nearly each node has its own pair of caller and callee.
 /// The stacks of the function `f7` have `factor` times the usual value.
 fn tree(nodes: u32, width: u32, prefix: &str, functions: u32, factor: i64) -> Tree {
-    let (mut merger, mut added) = (TreeMerger::default(), vec![(0, 1)]);
+    let mut merger = TreeMerger::default();
+    // Each node, with the factor of its stacks.
+    let mut added = vec![(0, 1)];
     for node in 1..=nodes {
         let (parent, above) = added[((node - 1) / width) as usize];
         let function = if node == 7 { 7 } else { 8 + (node.wrapping_mul(2_654_435_761) >> 8) % functions };

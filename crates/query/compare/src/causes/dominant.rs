@@ -1,121 +1,149 @@
-//! Finds the change of the few functions that hold most of a level or of the waiting, such as a leak or a lock.
+//! The strategy for the few functions that hold most of a level or of the waiting, such as a leak or a lock.
 //!
-//! Their share can hardly change, and the few other stacks cannot show whether the load has.
+//! Their share can hardly change, and the few other stacks cannot show whether the load has. So they are compared with a
+//! constant:
+//!
+//! ```text
+//!                     before  after
+//!   serve;remember       196    336     98 % became 99 %, but the heap grew by 70 %, and `remember` holds all of that
+//!   start;table            4      4
+//! ```
 
-use flamestore_model::frame::{CodeKind, Frame, OwnCode};
+use flamestore_model::frame::CodeKind;
 
-use super::{Candidate, STEADY_COST, Search};
-use crate::noise::{LARGE_CHANGE, Sums, deviance};
-use crate::stacks::{ROOT, excess};
+use super::STEADY_COST;
+use super::candidate::{Candidate, Choice};
+use super::input::Input;
+use super::search::Search;
+use crate::ids::{ByFunction, ByNode, FunctionId};
+use crate::noise::LARGE_CHANGE;
+use crate::role::kind_by_name;
+use crate::sides::Sides;
+use crate::sums::{Sums, deviance};
 
-/// The changes are spread unless this many functions hold this part of them together.
+/// Functions are dominant if this many of them hold this part of all changes. If a heap doubles in three functions, each is
+/// a cause. If it doubles in five, that is load.
 const MAX_DOMINANT: usize = 3;
 const MIN_PART_OF_CHANGE: f64 = 0.9;
-/// A stack has changed with the level if its relative change is at least this part of that of the level.
+/// A stack has changed with the level if its relative change is at least this part of that of the level. If a heap doubles,
+/// a cache that gains 10 % is steady, and one that gains 40 % is not.
 const MIN_FOLLOWED: f64 = 0.25;
 /// The usual search compares each function with the stacks that have kept their level, and needs this many samples of
-/// them. If a heap of 80 samples gains 40 in one function, shares cannot tell that function from its callers, so it is
-/// compared with a constant level instead.
+/// them. If a function goes from 30 to 70 samples beside 50 steady ones, its share proves nothing. Against a constant,
+/// it is a cause.
 const MIN_STEADY_SAMPLES: f64 = 100.0;
-/// The waiting of own code explains a change if it has at least this part of the change of the other threads.
-const MIN_PART_OF_PLACES: f64 = 0.25;
+/// The size of the constant, in baselines. It is so large that the real stacks hardly move its ratio: a leak that doubles is
+/// reported as doubled, also if the few other stacks have doubled too.
+const CONSTANT_REFERENCE: f64 = 100.0;
 
-impl Search<'_> {
-    /// Like [`Search::remove_dominant`], among the waiting of own code. The threads of libraries follow it, such as one for each
-    /// open connection, and would hide it.
-    pub(super) fn remove_dominant_places(&mut self) -> bool {
-        if !self.noise.is_waiting() {
-            return false;
-        }
-        let all = self.self_values.clone();
-        let mut background = Sums::ZERO;
-        for node in (0..all.len()).filter(|node| self.locator.owner(*node).is_none()) {
-            background += std::mem::take(&mut self.self_values[node]);
-        }
-        let sums = std::mem::replace(&mut self.sums, self.layout.sums(self.keys, self.stacks, &self.self_values));
-        let is_large = self.change_of(self.whole()).abs() >= MIN_PART_OF_PLACES * self.change_of(background).abs();
-        if self.whole().before > 0.0 && is_large && self.remove_dominant() {
-            self.background += background.before;
-            return true;
-        }
-        self.self_values = all;
-        self.sums = sums;
-        false
+pub(super) struct Dominant<'s, 'a> {
+    search: &'s mut Search<'a>,
+    input: &'a Input<'a>,
+}
+
+/// The size of the change of the stacks that a function holds.
+struct HeldChange {
+    function: FunctionId,
+    size: f64,
+}
+
+impl<'s, 'a> Dominant<'s, 'a> {
+    pub(super) fn new(search: &'s mut Search<'a>) -> Self {
+        Dominant { input: search.input, search }
     }
 
-    /// Records the dominant functions of a level that has changed, and returns whether it has some.
-    pub(super) fn remove_dominant(&mut self) -> bool {
-        self.noise.compares_amounts && self.lacks_reference() && self.remove_dominant_functions()
+    /// Returns whether it has found a cause. Otherwise it leaves the search as it was.
+    pub(super) fn run(self) -> bool {
+        self.input.noise.compares_amounts && self.lacks_steady_stacks() && self.explain_dominant_functions()
     }
 
-    /// Compares the dominant functions with constant stacks, which are added to the root. Returns whether one has changed.
-    pub(super) fn remove_dominant_functions(&mut self) -> bool {
-        let constant = self.constant_reference();
-        let candidate = |search: &Self, function: u32| {
-            let key = search.keys.total(function);
-            let set = search.sums[key];
-            Candidate { key, set, rest: constant, dispersion: search.noise.weight, score: deviance(set, constant) }
-        };
-        let mut dominant = self.dominant();
-        dominant.retain(|function| candidate(self, *function).is_significant(self.noise));
-        if dominant.is_empty() {
+    /// Explains the dominant functions that have changed against the constant, and returns whether there are some.
+    pub(super) fn explain_dominant_functions(self) -> bool {
+        let constant = self.constant();
+        let mut functions = self.dominant_functions();
+        functions.retain(|function| self.against(constant, *function).is_significant(self.input.noise));
+        if functions.is_empty() {
             return false;
         }
         // The smaller function goes first, so that a caller does not take the stacks of its callee.
-        dominant.sort_by(|a, b| self.totals[*a as usize].size().total_cmp(&self.totals[*b as usize].size()));
-        self.add_constant_reference();
-        for function in dominant {
-            self.remove(candidate(self, function), &[]);
+        functions.sort_by(|a, b| self.input.totals[*a].size().total_cmp(&self.input.totals[*b].size()));
+        // The review tests each attribution against the stacks that remain, so these must have the constant too.
+        self.search.add_to_root(constant);
+        for function in functions {
+            let best = self.against(constant, function);
+            self.search.explain(Choice { best, instead: None, candidates: Vec::new() });
         }
         true
     }
 
-    /// Returns whether the level has changed, and too little of its baseline has not. Otherwise the shares show the cause.
-    fn lacks_reference(&self) -> bool {
-        let whole = self.whole();
-        let change = self.change_of(whole) / whole.before;
-        let has_followed = |stack: &&Sums| self.change_of(**stack) / change >= MIN_FOLLOWED * stack.before;
-        let steady = whole.before - self.self_values.iter().filter(has_followed).map(|stack| stack.before).sum::<f64>();
-        let is_too_little = steady <= whole.before / 2.0 || steady < MIN_STEADY_SAMPLES * self.noise.weight;
-        change.abs() > self.noise.of_cost.max(STEADY_COST) && is_too_little
+    /// Returns whether the level has changed, and too little of its baseline is steady. Otherwise the shares show the cause.
+    fn lacks_steady_stacks(&self) -> bool {
+        let noise = self.input.noise;
+        let whole = self.search.all_remaining();
+        let relative_change = self.input.change_against_constant(whole) / whole.before;
+        let has_followed = |stack: &&Sums| {
+            self.input.change_against_constant(**stack) / relative_change >= MIN_FOLLOWED * stack.before
+        };
+        let followed: f64 = self.search.remaining().values().filter(has_followed).map(|stack| stack.before).sum();
+        let steady = whole.before - followed;
+        let is_too_little = steady <= whole.before / 2.0 || steady < MIN_STEADY_SAMPLES * noise.sample_weight;
+        relative_change.abs() > noise.of_cost.max(STEADY_COST) && is_too_little
+    }
+
+    /// Returns imagined stacks that have kept their cost.
+    fn constant(&self) -> Sums {
+        let before = CONSTANT_REFERENCE * self.search.all_remaining().before;
+        Sums::of(Sides { before, after: before * self.input.expected_scale })
+    }
+
+    fn against(&self, constant: Sums, function: FunctionId) -> Candidate {
+        let key = self.input.keys.total(function);
+        let set = self.search.remaining_of(key);
+        Candidate {
+            key,
+            set,
+            rest: constant,
+            dispersion: self.input.noise.sample_weight,
+            score: deviance(set, constant),
+        }
     }
 
     /// Returns the functions that hold a large change, or none if the changes are spread over many.
-    fn dominant(&self) -> Vec<u32> {
-        let sizes = self.held().into_iter().map(|set| self.change_of(set).abs());
-        let mut changes: Vec<(u32, f64)> = self.functions().zip(sizes).collect();
-        let all: f64 = changes.iter().map(|(_, size)| size).sum();
-        changes.retain(|(function, size)| *function != ROOT && *size >= LARGE_CHANGE * self.whole().before);
-        changes.sort_by(|(_, a), (_, b)| b.total_cmp(a));
-        let largest: f64 = changes.iter().take(MAX_DOMINANT).map(|(_, size)| size).sum();
+    fn dominant_functions(&self) -> Vec<FunctionId> {
+        let held = self.held_stacks();
+        let size_of = |function: FunctionId| self.input.change_against_constant(held[function]).abs();
+        let mut changes = Vec::from_iter(held.ids().map(|function| HeldChange { function, size: size_of(function) }));
+        let all: f64 = changes.iter().map(|change| change.size).sum();
+        let large = LARGE_CHANGE * self.search.all_remaining().before;
+        changes.retain(|change| change.function != FunctionId::ROOT && change.size >= large);
+        changes.sort_by(|a, b| b.size.total_cmp(&a.size));
+        let largest: f64 = changes.iter().take(MAX_DOMINANT).map(|change| change.size).sum();
         if largest < MIN_PART_OF_CHANGE * all {
             return Vec::new();
         }
-        changes.into_iter().map(|(function, _)| function).collect()
+        changes.into_iter().map(|change| change.function).collect()
     }
 
-    /// Returns the stacks that each function holds. A stack without own code is held by its innermost function outside the
-    /// runtime and the standard library, or else by its outermost one outside the runtime.
-    fn held(&self) -> Vec<Sums> {
-        let kind_of = |name: &str| Frame { name, ..Frame::default() }.origin(OwnCode::default()).kind;
-        let kinds: Vec<CodeKind> = self.names.iter().map(|name| kind_of(name)).collect();
-        let mut holders = vec![ROOT; self.stacks.len()];
-        let mut held = vec![Sums::ZERO; self.keys.functions()];
-        for node in 1..holders.len() {
-            let function = self.stacks.function[node];
-            let outer = holders[self.stacks.parent[node] as usize];
-            holders[node] = match kinds[function as usize] {
+    /// Returns the remaining stacks by the function that holds them. That is the first of these that a stack has:
+    ///
+    /// 1. its innermost own function;
+    /// 2. its innermost function outside the runtime and the standard library;
+    /// 3. its outermost function of the standard library.
+    fn held_stacks(&self) -> ByFunction<Sums> {
+        let stacks = self.input.stacks;
+        let kinds = self.input.names.map(|name| kind_by_name(name));
+        let mut holders = ByNode::filled(FunctionId::ROOT, stacks.len());
+        let mut held = ByFunction::filled(Sums::ZERO, self.input.totals.len());
+        for node in stacks.frames() {
+            let function = stacks.function(node);
+            let outer = holders[stacks.parent(node)];
+            holders[node] = match kinds[function] {
                 CodeKind::Runtime => outer,
-                CodeKind::StandardLibrary if outer != ROOT => outer,
+                CodeKind::StandardLibrary if outer != FunctionId::ROOT => outer,
                 _ => function,
             };
-            held[self.locator.owner(node).unwrap_or(holders[node]) as usize] += self.self_values[node];
+            held[self.input.locator.owner(node).unwrap_or(holders[node])] += self.search.remaining()[node];
         }
         held
-    }
-
-    /// Returns the change of some stacks against a constant level.
-    fn change_of(&self, set: Sums) -> f64 {
-        excess(set.values(), self.expected_scale)
     }
 }

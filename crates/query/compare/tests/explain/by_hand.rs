@@ -32,7 +32,7 @@ pub(crate) fn tree(stacks: &str) -> Tree {
     merger.finish()
 }
 
-fn compare_in(setting: Setting, left: &str, right: &str) -> Comparison {
+pub(crate) fn compare_in(setting: Setting, left: &str, right: &str) -> Comparison {
     compare_as(QuantityKind::Rate, setting, left, right)
 }
 
@@ -43,7 +43,7 @@ fn compare_as(quantity: QuantityKind, setting: Setting, left: &str, right: &str)
     comparer.finish(setting)
 }
 
-fn compare(left: &str, right: &str) -> Comparison {
+pub(crate) fn compare(left: &str, right: &str) -> Comparison {
     compare_in(SETTING, left, right)
 }
 
@@ -58,7 +58,7 @@ pub(crate) fn findings(comparison: &Comparison) -> Vec<String> {
     rows.map(|row| format!("{} {:?} {:+.1}%{}", row.name, row.kind, row.change * 100.0, related(&row))).collect()
 }
 
-fn row(comparison: &Comparison, name: &str) -> Row {
+pub(crate) fn row(comparison: &Comparison, name: &str) -> Row {
     comparison.rows(Some(&|other| other == name), 1).0.remove(0)
 }
 
@@ -405,7 +405,7 @@ fn new_code_has_not_replaced_work_that_has_kept_its_cost() {
 }
 
 /// Compares two profiles of a level.
-fn compare_levels(left: &str, right: &str) -> Comparison {
+pub(crate) fn compare_levels(left: &str, right: &str) -> Comparison {
     compare_as(QuantityKind::Level, SETTING, left, right)
 }
 

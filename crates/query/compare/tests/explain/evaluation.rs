@@ -21,7 +21,8 @@ fn regressions(causes: fn(&Original) -> &[usize], mut random: Random) -> Vec<(St
     let originals = originals();
     let case = |case: usize| {
         let original = &originals[case % originals.len()];
-        let (function, cost) = (random.pick(causes(original)), random.between(0.01, 0.25));
+        let function = random.pick(causes(original));
+        let cost = random.between(0.01, 0.25);
         let (program, cause) = original.regressed(function, case, cost, &mut random);
         let left = Fleet::random(&mut random);
         let right = Fleet { pods: 1 + random.below(10), load: left.load * random.between(0.7, 1.5), ..left };
@@ -51,18 +52,22 @@ fn a_cause_in_a_chain_is_the_first_row_or_folded_into_it() {
     let named = |(cause, rows): &&(String, Vec<Row>)| rows[0].name == *cause;
     let folded = |(cause, rows): &&(String, Vec<Row>)| rows[0].folded.contains(cause);
     let three = |case: &&(String, Vec<Row>)| folded(case) || case.1.iter().any(|row| row.name == case.0);
-    let (named, folded) = (cases.iter().filter(named).count(), cases.iter().filter(folded).count());
     let three = cases.iter().filter(three).count();
+    let named = cases.iter().filter(named).count();
+    let folded = cases.iter().filter(folded).count();
     println!("figures: chains: first row {named}, folded into it {folded}, that or first three rows {three}");
     assert!(named + folded >= 45 && three >= 49, "first row {named}, folded {folded}, first three rows {three}");
 }
 
 #[test]
 fn harmless_changes_show_no_slower_function() {
-    let (originals, mut random, mut alarms) = (originals(), random(2), 0);
+    let originals = originals();
+    let mut random = random(2);
+    let mut alarms = 0;
     for case in 0..CASES {
         let Original { program, middle, .. } = &originals[random.below(originals.len())];
-        let (function, fleet) = (random.pick(middle), Fleet::random(&mut random));
+        let function = random.pick(middle);
+        let fleet = Fleet::random(&mut random);
         let same = || program.clone();
         let [(before, left), (after, right)] = match case % 10 {
             0 => [(same(), fleet), (same(), Fleet { load: fleet.load * random.between(0.3, 3.0), ..fleet })],

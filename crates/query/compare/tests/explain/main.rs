@@ -8,3 +8,4 @@ mod own_code;
 mod programs;
 mod random;
 mod runs;
+mod thresholds;

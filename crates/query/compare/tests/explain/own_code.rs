@@ -7,7 +7,7 @@ use flamestore_report::{Conclusion, Row};
 
 use crate::by_hand::{SETTING, findings, tree};
 
-fn compare(setting: Setting, left: &str, right: &str) -> Comparison {
+pub(crate) fn compare(setting: Setting, left: &str, right: &str) -> Comparison {
     let own = OwnCode { prefixes: &["my".to_owned()], service: "shop" };
     let mut comparer = Comparer::new(QuantityKind::Rate, usize::MAX);
     comparer.add_slice(Side::Left, &tree(left).with_origins(own), setting.profiled[0]);

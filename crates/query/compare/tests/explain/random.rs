@@ -34,7 +34,9 @@ impl Random {
         if mean > 30.0 {
             return (mean + mean.sqrt() * self.normal()).round().max(0.0) as i64;
         }
-        let (mut count, mut probability, mut rest) = (0, (-mean).exp(), self.unit());
+        let mut count = 0;
+        let mut probability = (-mean).exp();
+        let mut rest = self.unit();
         while rest > probability && probability > 0.0 {
             rest -= probability;
             count += 1;
