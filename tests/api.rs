@@ -7,6 +7,7 @@ mod answers;
 pub(crate) mod arrow;
 mod bombs;
 mod clock;
+mod conditions;
 #[cfg(target_os = "linux")]
 mod connections;
 mod debuginfo;

@@ -282,8 +282,10 @@ paths:
         | `search` | only functions whose name contains this text or matches it as a regular expression, ignoring case |
         | `functions` | only functions with these exact names, at most 1,000 |
         | `graph` | with `{"maxNodes": N}` or `{}`, the response also has the flame graph of the compared profiles, in the form of `Diff`, and the origins of its names |
+        | `conditions` | up to 100 [conditions](findings.md#conditions-and-doubts), such as `regression>5%`. They raise `limit` to at least 500, and cannot be combined with `search` or `functions` |
+        | `files` | if the sides were loaded from two files: `left` and `right`, each with `run`, a value of [`profile_run`](findings.md#runs), and optionally `iterationNanos`, the time of an iteration of up to 10,000 benchmarks by name |
 
-        `search` and `functions` apply before `limit`, and also find folded functions. An unknown field gets 400.
+        `search` and `functions` apply before `limit`, and also find folded functions. An unknown field or an invalid condition gets 400.
       requestBody:
         required: true
         content:
@@ -291,10 +293,10 @@ paths:
             example:
               left: { profileTypeID: "process_cpu:cpu:nanoseconds:cpu:nanoseconds", labelSelector: '{version="1.4"}', start: 1700000000000, end: 1700003600000 }
               right: { profileTypeID: "process_cpu:cpu:nanoseconds:cpu:nanoseconds", labelSelector: '{version="1.5"}', start: 1700000000000, end: 1700003600000 }
-              limit: 20
+              conditions: ["regression>5%"]
       responses:
         "200":
-          description: Both sides, and the ranked functions.
+          description: Both sides, the ranked functions, and the results of the conditions.
           content: { application/json: { schema: { $ref: "#/components/schemas/ComparisonReport" } } }
         default: { $ref: "#/components/responses/Error" }
   /api/v1/costs:
@@ -468,6 +470,12 @@ paths:
         - { $ref: "#/components/parameters/services" }
         - { $ref: "#/components/parameters/from" }
         - { $ref: "#/components/parameters/until" }
+        - { name: version, in: query, schema: { type: string }, description: "Only the findings that this version, tag or digest brought. With `gate`, its deploy must be in the range. An empty value matches no version." }
+        - { name: minShare, in: query, schema: { type: number, minimum: 0, maximum: 1 }, description: "Only functions whose share grew by at least this fraction of the whole. Leaks and waiting are always listed." }
+        - { name: gate, in: query, schema: { type: boolean, default: false }, example: true, description: "Also says whether [a rollout](findings.md#rollouts) may go on." }
+        - { name: minDuration, in: query, schema: { type: string, default: 15m }, description: "With `gate`, a `version` that has run for less time cannot pass." }
+        - { name: failOnLocks, in: query, schema: { type: boolean, default: false }, description: "With `gate`, `lockRegressions` fail too." }
+        - { name: failOnNotices, in: query, schema: { type: boolean, default: false }, description: "With `gate`, `notices` fail too." }
       responses:
         "200":
           description: The regressions by cost, the examined services, and their deploys.

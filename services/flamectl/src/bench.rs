@@ -20,9 +20,9 @@ use std::time::Duration;
 
 use clap::{Args, ColorChoice};
 use flamestore_clock::{Clock, SystemClock};
+use flamestore_report::condition::Condition;
 use indicatif::ProgressBar;
 
-use crate::diff::condition::Condition;
 use crate::diff::{self, SameWork, verdict};
 use crate::failure::{Exit, Failure};
 use crate::local::{self, PrivateServer};

@@ -9,6 +9,7 @@ use flamestore_model::frame::may_be_label;
 use flamestore_model::measure::Measure;
 use flamestore_model::query_text::sides;
 use flamestore_model::{MillisRange, Missing, Selector};
+use flamestore_report::condition::{Condition, Unit};
 use flamestore_report::{Report, Warning};
 
 use crate::answer::Functions;
@@ -26,20 +27,17 @@ use crate::times::{self, RangeArgs};
 use crate::{profile_type, quantity, query, selector};
 
 mod changes;
-pub(crate) mod condition;
-pub(crate) mod doubt;
 mod explained;
+mod help;
 pub(crate) mod json;
 pub(crate) mod markdown;
-mod runs;
 mod same_work;
+mod sum_conditions;
 mod sums;
 mod table;
 pub(crate) mod verdict;
 
 use changes::{Change, Changes};
-use condition::Condition;
-use runs::FileFacts;
 pub(crate) use same_work::{SameWork, of_same_work};
 use verdict::Verdict;
 
@@ -55,7 +53,7 @@ const EXAMPLES: &str = "Examples:
 /// in 'checkout vs {service="checkout",version="1.5"}'. The selectors or the time ranges must differ (--offset, or
 /// --left-from and --left-until). If the sides differ only in time, the earlier one is the baseline.
 #[derive(Debug, Args)]
-#[command(after_help = EXAMPLES, after_long_help = format!("{EXAMPLES}\n\n{}", condition::HELP))]
+#[command(after_help = EXAMPLES, after_long_help = format!("{EXAMPLES}\n\n{}", help::CONDITIONS))]
 pub(crate) struct Diff {
     /// Selector or file of the baseline as for `query`, or `LEFT vs RIGHT`.
     left: String,
@@ -231,7 +229,7 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
         std::mem::swap(&mut left, &mut right);
         note!("flamectl: the sides differ only in time, so the earlier one is the baseline");
     }
-    let report = match explained::fetch(client, [&left, &right], args.limit) {
+    let report = match explained::fetch(client, [&left, &right], args.limit, &args.fail_if) {
         Ok(report) if report.change.is_none() => {
             Err(Failure::nothing("a side has no profiles before the end of its range"))
         }
@@ -263,9 +261,7 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
         }
         note!("flamectl: warning: {why}");
     }
-    let loaded = client.files.get(&compared.left.labels).zip(client.files.get(&compared.right.labels));
-    let files = loaded.map(|(before, after)| FileFacts::of(before, after)).unwrap_or_default();
-    let verdicts = verdict::judge(&args.fail_if, &compared.changes, report.as_ref(), &files, compared.measure())?;
+    let verdicts = verdict::collect(&args.fail_if, &compared.changes, report.as_ref(), compared.measure())?;
     match &report {
         Ok(report)
             if report.warnings.contains(&Warning::UnequalSides)
@@ -289,9 +285,9 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
             write_json(&mut out, &client.marked(object))?;
         }
         (Form::Table, Ok(report)) => {
-            table::write(&mut out, [&compared.left, &compared.right], report, &files, args.limit, paint)?
+            table::write(&mut out, [&compared.left, &compared.right], report, args.limit, paint)?
         }
-        (Form::Markdown, Ok(report)) => markdown::write(&mut out, &compared.right, report, &files, &verdicts)?,
+        (Form::Markdown, Ok(report)) => markdown::write(&mut out, &compared.right, report, &verdicts)?,
         (Form::Markdown, Err(failure)) => {
             return Err(Failure::new(failure.exit, format!("-o markdown needs /api/v1/compare: {failure}")));
         }
@@ -359,7 +355,7 @@ impl Diff {
     /// Names the conditions and the output that compare sums of sides that were not profiled equally long.
     fn warn_of_unequal_sums(&self) {
         const WHY: &str = "compares sums, but the sides differ in instances or profiled time";
-        for condition in self.fail_if.iter().filter(|c| c.compares_sums() && c.unit != condition::Unit::Points) {
+        for condition in self.fail_if.iter().filter(|c| c.compares_sums() && c.unit != Unit::Points) {
             note!(
                 "flamectl: warning: '{condition}' {WHY}: that suits a benchmark with a fixed amount of work; for a service, \
                  use 'regression>5%', 'cost>5%' or shares (pp)"
@@ -465,7 +461,7 @@ pub(crate) mod tests {
             marks: Default::default(),
         };
         let (rows, matched) = comparison.rows(None, 100);
-        Report {
+        let mut report = Report {
             profile_type: functions().selection.profile_type.to_string(),
             unit: "nanoseconds".to_owned(),
             quantity: QuantityKind::Rate,
@@ -484,9 +480,15 @@ pub(crate) mod tests {
             rows,
             breakdown: comparison.breakdown(100),
             benchmark_advice: None,
+            iterations: Vec::new(),
+            doubts: Vec::new(),
+            conditions: Vec::new(),
+            answer: Default::default(),
             swapped: false,
             graph: None,
-        }
+        };
+        flamestore_verdict::complete(&mut report, &Default::default());
+        report
     }
 
     fn ranges(words: &[&str]) -> Result<(MillisRange, MillisRange), Failure> {

@@ -8,7 +8,8 @@ use clap::{Args, ColorChoice, Subcommand, ValueEnum};
 use flamestore_clock::{Clock, SystemClock};
 use flamestore_model::labels::names;
 use flamestore_model::{Matcher, MillisRange, QueryText, Selector};
-use flamestore_report::regressions::{Regression, RegressionKind, RegressionReport};
+use flamestore_report::gate::{DEFAULT_MIN_DURATION, RolloutOutcome};
+use flamestore_report::regressions::{Regression, RegressionReport};
 use form_urlencoded::Serializer;
 use serde::Deserialize;
 use serde_json::json;
@@ -22,10 +23,7 @@ use crate::series::write_json;
 use crate::times::{self, RangeArgs};
 
 mod commits;
-mod gate;
 mod table;
-
-use gate::Gate;
 
 const PATH: &str = "/api/v1/regressions";
 /// `--wait` asks about this many times, with pauses within the limits below.
@@ -75,7 +73,7 @@ pub(crate) struct Regressions {
     fail_on_notices: bool,
 
     /// A version that has run for less time cannot pass.
-    #[arg(long, value_name = "DURATION", default_value = "15m", value_parser = times::parse_duration)]
+    #[arg(long, value_name = "DURATION", default_value = DEFAULT_MIN_DURATION, value_parser = times::parse_duration)]
     min_duration: Duration,
 
     /// Ask again for at most this long, while the data is too little or incomplete.
@@ -120,12 +118,6 @@ pub(crate) fn run(client: &Client, args: &Regressions, color: ColorChoice) -> Re
     if let Some(Action::Accept(args)) = &args.action {
         return accept(client, args);
     }
-    let gate = args.fail.then_some(Gate {
-        version: args.version.as_deref(),
-        min_duration: args.min_duration,
-        counts_locks: args.fail_on_locks,
-        counts_notices: args.fail_on_notices,
-    });
     let selector = selector(args)?;
     let from_ms = args.range.read(times::now_nanos())?.from_ms;
     let clock = SystemClock::default();
@@ -136,7 +128,7 @@ pub(crate) fn run(client: &Client, args: &Regressions, color: ColorChoice) -> Re
         // Only the end of the range moves with the time.
         let range = MillisRange { from_ms, ..args.range.read(times::now_nanos())? };
         let answer = fetch(client, args, &selector, range).map(|report| {
-            let verdict = gate.as_ref().map_or_else(|| gate::complete(&report), |gate| gate.judge(&report));
+            let verdict = if args.fail { check_gate(&report) } else { check_completeness(&report) };
             (report, verdict)
         });
         let left = wait.saturating_sub(clock.since(started));
@@ -150,13 +142,10 @@ pub(crate) fn run(client: &Client, args: &Regressions, color: ColorChoice) -> Re
             }
             _ => {
                 let (report, verdict) = answer?;
-                if let Some(warning) = args.version.as_deref().and_then(|tag| gate::moved_tag(tag, &report.deploys)) {
-                    note!("flamectl: {warning}");
+                for warning in &report.warnings {
+                    note!("flamectl: {}", plain(warning));
                 }
-                if args.fail_on_locks && !report.has_locks() {
-                    note!("flamectl: no lock was judged: no thread has waited, or the profiler for locks is off");
-                }
-                let written = write(client, &report, args.output, color);
+                let written = write(client, report, args.output, color);
                 // A closed pipe must not let a rollout pass.
                 return verdict.and(written).map(|()| Exit::Done);
             }
@@ -180,37 +169,52 @@ fn fetch(
     selector: &Selector,
     range: MillisRange,
 ) -> Result<RegressionReport, Failure> {
-    let query = Serializer::new(String::new())
-        .append_pair("query", &selector.to_string())
-        .append_pair("from", &range.from_ms.to_string())
-        .append_pair("until", &range.until_ms.to_string())
-        .finish();
-    let text = client.get(&format!("{PATH}?{query}"))?;
-    let mut report: RegressionReport = serde_json::from_str(&text).map_err(Failure::bad_answer)?;
-    let versions = args.version.as_deref().map(|version| gate::versions_meant(version, &report.deploys));
-    for list in [&mut report.regressions, &mut report.lock_regressions, &mut report.notices] {
-        list.retain(|one| {
-            versions.as_ref().is_none_or(|meant| one.version.as_ref().is_some_and(|version| meant.contains(version)))
-                && is_large_enough(one, args.min_share)
-        });
+    let mut query = Serializer::new(String::new());
+    query.append_pair("query", &selector.to_string());
+    query.append_pair("from", &range.from_ms.to_string());
+    query.append_pair("until", &range.until_ms.to_string());
+    query.append_pair("minShare", &args.min_share.to_string());
+    if let Some(version) = &args.version {
+        query.append_pair("version", version);
     }
-    Ok(report)
+    if args.fail {
+        query.append_pair("gate", "true");
+        query.append_pair("minDuration", &format!("{}ms", args.min_duration.as_millis()));
+        query.append_pair("failOnLocks", &args.fail_on_locks.to_string());
+        query.append_pair("failOnNotices", &args.fail_on_notices.to_string());
+    }
+    let text = client.get(&format!("{PATH}?{}", query.finish()))?;
+    serde_json::from_str(&text).map_err(Failure::bad_answer)
 }
 
-/// Leaks and waiting are amounts, so their shares do not count.
-fn is_large_enough(one: &Regression, min_share: f64) -> bool {
-    one.kind == RegressionKind::Growth || one.waiting.is_some() || one.after.share - one.before.share >= min_share
+fn check_gate(report: &RegressionReport) -> Result<(), Failure> {
+    let gate = report.gate.as_ref().ok_or_else(|| Failure::bad_answer("it lacks the outcome of the gate"))?;
+    let exit = match gate.outcome {
+        RolloutOutcome::Passes => return Ok(()),
+        RolloutOutcome::Fails => Exit::Tripped,
+        RolloutOutcome::Partial => Exit::Partial,
+        RolloutOutcome::TooLittleData => Exit::TooLittleData,
+    };
+    Err(Failure::new(exit, plain(&gate.text)))
 }
 
-fn write(client: &Client, report: &RegressionReport, form: Form, color: ColorChoice) -> Result<(), Failure> {
+fn check_completeness(report: &RegressionReport) -> Result<(), Failure> {
+    report.partial_reason.as_ref().map_or(Ok(()), |reason| Err(Failure::new(Exit::Partial, plain(reason))))
+}
+
+fn write(client: &Client, report: RegressionReport, form: Form, color: ColorChoice) -> Result<(), Failure> {
     let mut out = Output::open_painted(None)?;
     match form {
         Form::Table => {
-            let report = report.clone().in_one_list();
+            let report = report.in_one_list();
             let commits = commits::urls(client, &report.regressions);
             table::write(&mut out, &report, client.url(), &commits, Paint::for_stdout(color))?;
         }
-        Form::Json => write_json(&mut out, &json!(report))?,
+        Form::Json => {
+            // The exit code and standard error have these.
+            let findings = RegressionReport { gate: None, partial_reason: None, warnings: Vec::new(), ..report };
+            write_json(&mut out, &json!(findings))?;
+        }
     }
     out.finish()
 }

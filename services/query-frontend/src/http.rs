@@ -91,6 +91,11 @@ impl Parameters {
         self.0.get(&parameter::spelling(name)).map(String::as_str).filter(|v| !v.is_empty())
     }
 
+    /// Reads a parameter whose empty value must not mean the default.
+    fn get_even_if_empty(&self, name: &str) -> Option<&str> {
+        self.0.get(&parameter::spelling(name)).map(String::as_str)
+    }
+
     /// Reads a parameter that is false by default.
     fn switch(&self, name: &str) -> Result<bool, Fault> {
         match self.word(name).as_deref() {

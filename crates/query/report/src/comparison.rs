@@ -7,6 +7,7 @@ use flamestore_model::marks::{Marks, described};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::gate::{ConditionResult, Doubt, IterationChange};
 use crate::graph::DifferenceGraph;
 use crate::model_schemas::{Mark, variants};
 use crate::regressions::SourcePosition;
@@ -59,6 +60,16 @@ pub struct Report {
     /// where that time went, and not whether an iteration is slower.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub benchmark_advice: Option<String>,
+    /// The time of an iteration of each benchmark in `files`, if it stands in for the time of such runs. The one that has
+    /// grown most is first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub iterations: Vec<IterationChange>,
+    /// The reasons why the rows may not support [a verdict](findings.md#conditions-and-doubts), also without `conditions`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub doubts: Vec<Doubt>,
+    /// The results of the `conditions` of the request, in their order.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub conditions: Vec<ConditionResult>,
     /// The right side of the request became the baseline, which is `left` here.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub swapped: bool,

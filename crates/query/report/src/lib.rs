@@ -7,9 +7,11 @@
 pub mod advice;
 pub mod commits;
 mod comparison;
+pub mod condition;
 pub mod costs;
 pub mod current;
 pub mod endpoints;
+pub mod gate;
 pub mod graph;
 pub mod growth;
 pub mod lines;

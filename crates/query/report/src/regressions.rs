@@ -13,6 +13,7 @@ use flamestore_model::meaning::table::{BLOCK_TIME, MUTEX_TIME};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::gate::RolloutResult;
 use crate::model_schemas::variants;
 use crate::traffic::TrafficChange;
 pub use relation::{FindingIdentity, Relation, SAME_START_MS};
@@ -47,6 +48,15 @@ pub struct RegressionReport {
     /// Regressions may be missing, because a service is `partial` or `skipped`. A skipped entry of `lockServices` or
     /// `noticeServices` does not count.
     pub partial: bool,
+    /// A sentence that says why the answer is `partial`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub partial_reason: Option<String>,
+    /// Present if the request has `gate=true`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub gate: Option<RolloutResult>,
+    /// Sentences about parameters that may not have the intended effect, such as a `version` that is a moved tag.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
 }
 
 impl RegressionReport {

@@ -2,12 +2,12 @@
 
 use flamestore_model::measure::Measure;
 use flamestore_report::RowKind;
+use flamestore_report::condition::{Condition, Finding, Unit, What};
+use flamestore_report::gate::Doubt;
 
 use super::report::change_words;
 use super::timings::{Row, Timings};
 use crate::diff::SameWork;
-use crate::diff::condition::{Condition, Finding, Unit, What};
-use crate::diff::doubt::Doubt;
 use crate::diff::verdict::{Outcome, Verdict};
 use crate::failure::Failure;
 
@@ -15,6 +15,7 @@ const NANOS: Measure = Measure::Time(1e-9);
 /// Without a condition, the runs end when each interval is this narrow, or narrower than its change.
 const PRECISE_WIDTH: f64 = 0.04;
 const MAX_NAMED: usize = 5;
+const NOISE: Doubt = Doubt::new("noise", "the runs vary too much", "Raise --max-time, or use a quieter machine");
 
 pub(super) struct Gate<'a> {
     conditions: &'a [Condition],
@@ -125,7 +126,7 @@ fn verdict(condition: &Condition, timings: &Timings, cause: Option<&str>) -> Ver
     let (holding, passing): (Vec<_>, Vec<_>) = decided.into_iter().partition(|it| it.holds);
     let (outcome, named) = match (&holding[..], &open[..]) {
         ([], []) => (Outcome::Passes, &passing[..passing.len().min(1)]),
-        ([], open) => (Outcome::Undecided(Doubt::Noise), open),
+        ([], open) => (Outcome::Undecided(NOISE), open),
         (holding, _) => (Outcome::Holds, holding),
     };
     let words = |answer: &Answer<'_>| format!("{} {}", answer.row.name(), change_words(answer.row));
@@ -157,7 +158,7 @@ mod tests {
     use crate::bench::timings::Run;
     use crate::bench::timings::tests::run_of;
 
-    const UNDECIDED: Outcome = Outcome::Undecided(Doubt::Noise);
+    const UNDECIDED: Outcome = Outcome::Undecided(NOISE);
 
     /// Returns the outcome of ten pairs, and whether it is certain. `after` gets +1 and -1 in turn.
     fn judged(condition: &str, before: &Run, after: impl Fn(f64) -> Run) -> (Outcome, bool) {
@@ -167,7 +168,7 @@ mod tests {
         }
         let conditions = [Condition::parse(condition).unwrap()];
         let gate = Gate::new(&conditions).unwrap();
-        (gate.verdicts(&timings, None)[0].outcome, gate.is_certain(&timings))
+        (gate.verdicts(&timings, None)[0].outcome.clone(), gate.is_certain(&timings))
     }
 
     fn run(wall: f64, cpu: f64) -> Run {

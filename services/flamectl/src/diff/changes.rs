@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use flamestore_flamegraph::{FunctionTable, Sandwich, Tree, TreeLabels};
 use flamestore_model::frame::{NamedPosition, may_be_label, names_of, selecting_name};
 use flamestore_model::measure::percent;
+use flamestore_report::condition::{Condition, What};
 
 use crate::client::Client;
-use crate::diff::condition::{Condition, What};
 use crate::failure::Failure;
 use crate::merged::{Selection, Weights};
 

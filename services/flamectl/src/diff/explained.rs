@@ -1,6 +1,8 @@
-//! Asks the server for the comparison that explains the difference.
+//! Asks the server for the comparison that explains the difference, and for the results of the conditions on it.
 
-use flamestore_report::{Report, Row, RowKind};
+use flamestore_report::Report;
+use flamestore_report::condition::Condition;
+use flamestore_report::gate::{FileFacts, Files};
 use serde_json::json;
 
 use crate::client::Client;
@@ -10,23 +12,31 @@ use crate::merged::Selection;
 const PATH: &str = "/api/v1/compare";
 /// The server returns no more rows.
 const MAX_ROWS: usize = 10_000;
-/// The number of rows for conditions. Causes come first, and the largest of them first.
+/// A table shows only some kinds of rows, so it needs more than its limit.
 const MIN_ROWS: usize = 500;
 
-/// Returns at least the first `limit` rows, or as many as possible if `limit` is 0.
-pub(crate) fn fetch(client: &Client, [left, right]: [&Selection; 2], limit: usize) -> Result<Report, Failure> {
+/// Returns at least the first `limit` rows, or as many as possible if `limit` is 0. The report has a result for each
+/// condition that does not compare sums.
+pub(crate) fn fetch(
+    client: &Client,
+    [left, right]: [&Selection; 2],
+    limit: usize,
+    conditions: &[Condition],
+) -> Result<Report, Failure> {
     let limit = if limit == 0 { MAX_ROWS } else { limit.clamp(MIN_ROWS, MAX_ROWS) };
     let mut body = json!({"left": left.json(), "right": right.json(), "limit": limit});
     body["left"]["withFiles"] = true.into();
+    let of_server = Vec::from_iter(conditions.iter().filter(|it| !it.compares_sums()).map(Condition::to_string));
+    if !of_server.is_empty() {
+        body["conditions"] = json!(of_server);
+    }
+    if let (Some(left), Some(right)) = (file_facts(client, left), file_facts(client, right)) {
+        body["files"] = json!(Files { left, right });
+    }
     client.post_json(PATH, &body)
 }
 
-/// Returns the functions that explain a growth, with their changes in percent of the baseline.
-pub(crate) fn slower(rows: &[Row]) -> impl Iterator<Item = (&Row, f64)> {
-    rows.iter().filter(|row| row.kind == RowKind::Slower).map(|row| (row, row.change * 100.0))
-}
-
-/// Returns the change of the cost of an instance in percent, or 0 if it is within noise.
-pub(crate) fn cost(report: &Report) -> f64 {
-    report.change.filter(|change| change.abs() > report.noise).unwrap_or(0.0) * 100.0
+fn file_facts(client: &Client, side: &Selection) -> Option<FileFacts> {
+    let file = client.files.get(&side.labels)?;
+    Some(FileFacts { run: file.kind, iteration_nanos: file.iteration_nanos.clone() })
 }

@@ -51,7 +51,8 @@ pub(crate) fn object(
         object["swapped"] = true.into();
     }
     if let Some(report) = report {
-        let mut report = report.clone();
+        // The object has the results of all conditions in one list.
+        let mut report = Report { conditions: Vec::new(), ..report.clone() };
         report.rename(|name| name.truncate(names.without_label(name).len()));
         object["comparison"] = serde_json::to_value(report)?;
     }
@@ -93,18 +94,18 @@ fn pair(pair: Pair) -> Value {
 
 #[cfg(test)]
 mod tests {
+    use flamestore_report::condition::Condition;
+
     use super::*;
-    use crate::diff::condition::Condition;
     use crate::diff::tests::{compared, report};
-    use crate::diff::verdict::judge;
+    use crate::diff::verdict::collect;
     use crate::golden;
 
     #[test]
     fn the_json_is_as_it_was() {
         let compared = compared();
         let conditions = [Condition::parse("* self>20pp").unwrap(), Condition::parse("total>50%").unwrap()];
-        let verdicts =
-            judge(&conditions, &compared.changes, Ok(&report()), &Default::default(), compared.measure()).unwrap();
+        let verdicts = collect(&conditions, &compared.changes, Ok(&report()), compared.measure()).unwrap();
         golden::check("diff.json", &format!("{:#}\n", object(&compared, None, &verdicts, false).unwrap()));
     }
 

@@ -3,10 +3,9 @@
 use std::io::{self, Write};
 
 use flamestore_report::Report;
+use flamestore_report::condition::Condition;
 use serde_json::Value;
 
-use super::condition::Condition;
-use super::runs::FileFacts;
 use super::verdict::{self, Verdict};
 use super::{Compared, explained, json, markdown, table};
 use crate::failure::Failure;
@@ -37,22 +36,21 @@ pub(crate) fn of_same_work(
         Selection::of(&client, selector::read(Some(&one.selector), one.profile_type.as_deref())?, one.range)
     };
     let sides = [select(&loaded[0])?, select(&loaded[1])?];
-    let report = explained::fetch(&client, sides.each_ref(), limit)?;
+    let report = explained::fetch(&client, sides.each_ref(), limit, conditions)?;
     let compared = Compared::for_conditions(&client, sides.each_ref(), Weights::Equal, conditions, true)?;
-    let facts = FileFacts::of(&loaded[0], &loaded[1]);
-    let verdicts = verdict::judge(conditions, &compared.changes, Ok(&report), &facts, compared.measure())?;
+    let verdicts = verdict::collect(conditions, &compared.changes, Ok(&report), compared.measure())?;
     Ok(SameWork { sides, report, verdicts, compared })
 }
 
 impl SameWork {
     /// Writes only the functions, without the total and the conditions.
     pub(crate) fn write_table(&self, out: &mut dyn Write, limit: usize, paint: Paint) -> io::Result<()> {
-        table::write_functions(out, &self.sides[1], &self.report, true, limit, paint)
+        table::write_functions(out, &self.sides[1], &self.report, limit, paint)
     }
 
     /// Writes only the functions, without the total and the conditions.
     pub(crate) fn write_markdown(&self, out: &mut dyn Write) -> io::Result<()> {
-        markdown::write_functions(out, &self.sides[1], &self.report, true)
+        markdown::write_functions(out, &self.sides[1], &self.report)
     }
 
     pub(crate) fn json(&self, verdicts: &[Verdict]) -> io::Result<Value> {

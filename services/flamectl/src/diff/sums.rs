@@ -7,7 +7,7 @@ use flamestore_model::measure::{Column, Gauge};
 use crate::columns::{Lines, plain};
 use crate::diff::Compared;
 use crate::diff::changes::{Change, Pair};
-use crate::diff::verdict::signed_percent;
+use crate::diff::sum_conditions::signed_percent;
 use crate::paint::Paint;
 
 /// Writes both selections and the `limit` functions with the largest changes. If `limit` is 0, writes all changed
@@ -72,8 +72,9 @@ fn coloured(text: &str, pair: Pair, paint: Paint) -> String {
 
 #[cfg(test)]
 mod tests {
+    use flamestore_report::condition::Condition;
+
     use super::*;
-    use crate::diff::condition::Condition;
     use crate::diff::tests::{compared, report};
     use crate::diff::verdict;
     use crate::golden;
@@ -83,9 +84,7 @@ mod tests {
         let compared = compared();
         let conditions: Vec<_> =
             ["total>10%", "main.work self>0", "main.typo self>1%"].map(|c| Condition::parse(c).unwrap()).into();
-        let verdicts =
-            verdict::judge(&conditions, &compared.changes, Ok(&report()), &Default::default(), compared.measure())
-                .unwrap();
+        let verdicts = verdict::collect(&conditions, &compared.changes, Ok(&report()), compared.measure()).unwrap();
         let mut out = Vec::new();
         write(&mut out, &compared, 0, Paint::OFF).unwrap();
         verdict::write(&mut out, &verdicts, Paint::OFF).unwrap();

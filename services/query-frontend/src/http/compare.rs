@@ -9,10 +9,11 @@ use flamestore_analysis::search::Search;
 use flamestore_analysis::stacktraces::MergeRequest;
 use flamestore_model::Fault;
 use flamestore_proto::querier::v1::SelectMergeStacktracesRequest;
-use flamestore_report::Report;
+use flamestore_report::gate::Files;
 use flamestore_rpc::json::{MessageIndex, Schema, Unknown};
 use flamestore_rpc::{Access, HttpRoutes, plain_response, read_body};
 use flamestore_tasks::blocking;
+use flamestore_verdict::gate::Gate;
 use prost::Message;
 use serde::Deserialize;
 use serde_json::value::RawValue;
@@ -40,9 +41,18 @@ async fn compare(State(frontend): State<Arc<Frontend>>, request: Request) -> Res
     let answer = async {
         let caller = frontend.caller(&parts.extensions)?;
         let body = read_body(&parts, body, MAX_BODY_BYTES).await?;
-        let (mut request, baseline) = blocking(move || parse(&body)).await??;
+        let Parsed { mut request, baseline, mut gate } = blocking(move || parse(&body)).await??;
         let swapped = baseline == Baseline::Earlier && request.take_earlier_baseline();
-        caller.run(request).await.map(|report| Report { swapped, ..report })
+        if swapped {
+            gate.swap_sides();
+        }
+        let mut report = caller.run(request).await?;
+        report.swapped = swapped;
+        blocking(move || {
+            flamestore_verdict::complete(&mut report, &gate);
+            report
+        })
+        .await
     };
     match answer.await {
         Ok(report) => axum::Json(report).into_response(),
@@ -63,6 +73,15 @@ struct Body<'a> {
     #[serde(default)]
     baseline: Baseline,
     graph: Option<GraphOptions>,
+    conditions: Option<Vec<String>>,
+    files: Option<Files>,
+}
+
+#[derive(Debug)]
+struct Parsed {
+    request: CompareRequest,
+    baseline: Baseline,
+    gate: Gate,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize)]
@@ -74,7 +93,7 @@ enum Baseline {
     Earlier,
 }
 
-fn parse(json: &[u8]) -> Result<(CompareRequest, Baseline), Fault> {
+fn parse(json: &[u8]) -> Result<Parsed, Fault> {
     let body: Body<'_> = serde_json::from_slice(json)
         .map_err(|e| Fault::invalid(format!("the body must be a JSON object with left and right: {e}")))?;
     let left = selection(body.left).map_err(|f| f.at("left"))?;
@@ -94,7 +113,11 @@ fn parse(json: &[u8]) -> Result<(CompareRequest, Baseline), Fault> {
         return Err(Fault::invalid(format!("functions has {count} names, but at most {MAX_FUNCTIONS} are allowed")));
     }
     let search = Search::new(&body.search.unwrap_or_default(), names);
-    Ok((CompareRequest { left, right, limit, search, knows_traffic: true, graph: body.graph }, body.baseline))
+    let gate = Gate::new(&body.conditions.unwrap_or_default(), body.files)?;
+    gate.check_filter(!search.is_empty())?;
+    let limit = gate.rows(limit);
+    let request = CompareRequest { left, right, limit, search, knows_traffic: true, graph: body.graph };
+    Ok(Parsed { request, baseline: body.baseline, gate })
 }
 
 /// Reads a `SelectMergeStacktracesRequest` in JSON.
@@ -124,7 +147,7 @@ mod tests {
             body[field] = value;
             parse(body.to_string().as_bytes())
         };
-        assert_eq!(with("limit", json!(7)).unwrap().0.limit, 7);
+        assert_eq!(with("limit", json!(7)).unwrap().request.limit, 7);
         for (field, value, words) in [
             ("limit", json!(10_001), "at most 10000"),
             ("limt", json!(1), "unknown field `limt`"),

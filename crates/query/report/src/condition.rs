@@ -1,91 +1,46 @@
-//! Parses the conditions of `--fail-if`.
+//! Parses conditions such as `regression>5%`, for `/api/v1/compare` and for `--fail-if` of flamectl.
 
 use std::fmt;
 
 use flamestore_model::measure::is_written;
 
-/// Help text with the grammar.
-pub(crate) const HELP: &str = "\
-Conditions of --fail-if:
-
-  --fail-if 'regression>5%'  suits canaries, services and runs that end. It does not depend on the number of instances,
-                             and ignores noise and code that was renamed or inlined. It is one of three:
-
-    slower>N%      the slower functions together add more than N % to the cost of the baseline. Load does not count.
-    cost>N%        the cost of an instance grew by more than N % and beyond noise, also if load is the reason
-    regression>N%  slower>N% is true, or the sides ran at the same time and cost>N% is true
-
-With counts of requests, a busier endpoint is not slower, and regression>N% includes a growth of all requests from 20 %.
-If the traffic differs too, and is no likely reason for that growth, the exit code is 9.
-
-Two files or finished commands did the same work, so their measured total decides. regression>N% is true if it grew by
-more than N %, and either the slower functions add that much too, or it grew by 20 %, which a machine seldom causes.
-A benchmark of fixed time is judged by the time of an iteration that its tool has printed. Without that, the exit code is 9.
-It is also 9 if the verdict may come from a compiler in the runs, or rests only on Go's scheduler and the kernel.
-If the server has refused profiles of a side, every condition is undecided, and the exit code is 9.
-
-The other conditions compare plain sums, or the means of a gauge, including noise. If the sides were not profiled
-equally long, use only pp.
-For a benchmark on a steady machine, add 'total>N%': it also fails on a small growth of all functions alike.
-
-  CONDITION = VALUE (> | >= | < | <=) NUMBER [UNIT]
-  VALUE     = total              the complete profile
-            | FUNCTION self      the function without its callees
-            | FUNCTION total     the function with its callees
-            | * self | * total   any function
-
-  NUMBER is the change from left to right; of sides that differ only in time, the earlier one is left.
-  It is negative if the value decreased. UNIT is one of:
-    %                       percent of the left value; infinite if that is 0
-    pp                      percentage points of the share of the profile, which does not depend on load
-    ns us ms s min h        time, for profiles of time
-    B kB MB GB KiB MiB GiB  bytes, for profiles of bytes
-    none                    the unit of the profile
-
-  --fail-if 'total>10%'             the profile grew by more than 10 %
-  --fail-if 'main.work self>5pp'    the share of main.work itself grew by more than 5 percentage points
-  --fail-if '* total>2pp'           the share of any function with its callees grew by more than 2 percentage points
-  --fail-if 'cache.Get total<-50%'  cache.Get and its callees lost more than half of their value
-
-A function that is on neither side has not changed. A warning names it.";
-
 /// A condition for a change.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct Condition {
+pub struct Condition {
     /// The original text.
     text: String,
-    pub(crate) what: What,
-    pub(crate) is: Comparison,
-    pub(crate) number: f64,
-    pub(crate) unit: Unit,
+    pub what: What,
+    pub is: Comparison,
+    pub number: f64,
+    pub unit: Unit,
 }
 
 /// The tested value.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum What {
+pub enum What {
     Whole,
     /// The value of a function.
     Function(String, Column),
     AnyFunction(Column),
-    /// A result of the explained comparison. All other values are plain sums.
+    /// A result of the comparison, which the server judges. All other values are plain sums.
     Finding(Finding),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Finding {
+pub enum Finding {
     Slower,
     Cost,
     Regression,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Column {
+pub enum Column {
     Own,
     Total,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Comparison {
+pub enum Comparison {
     More,
     AtLeast,
     Less,
@@ -94,15 +49,29 @@ pub(crate) enum Comparison {
 
 /// The unit of the limit.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Unit {
+pub enum Unit {
     Percent,
     Points,
     /// A unit of time or bytes. Empty for the unit of the profile.
     Amount(String),
 }
 
+/// A text is no condition. The message has examples of all kinds of conditions.
+#[derive(Debug)]
+pub struct SyntaxError {
+    pub reason: String,
+}
+
+impl fmt::Display for SyntaxError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}: write 'total>10%', 'regression>5%', 'main.work self>5pp' or '* total>=100ms'", self.reason)
+    }
+}
+
+impl std::error::Error for SyntaxError {}
+
 impl Comparison {
-    pub(crate) fn holds(self, value: f64, limit: f64) -> bool {
+    pub fn holds(self, value: f64, limit: f64) -> bool {
         match self {
             Comparison::More => value > limit,
             Comparison::AtLeast => value >= limit,
@@ -115,9 +84,8 @@ impl Comparison {
 impl Condition {
     /// Parses a condition. Function names can contain `<`, `>` and spaces, so the last comparison operator and the last
     /// word before it are used.
-    pub(crate) fn parse(text: &str) -> Result<Condition, String> {
-        let wrong =
-            |why: &str| format!("{why}: write 'total>10%', 'regression>5%', 'main.work self>5pp' or '* total>=100ms'");
+    pub fn parse(text: &str) -> Result<Condition, SyntaxError> {
+        let wrong = |reason: &str| SyntaxError { reason: reason.to_owned() };
         let at = text.rfind(['<', '>']).ok_or_else(|| wrong("it has no < or >"))?;
         let (what, rest) = text.split_at(at);
         let (is, amount) = match (rest.strip_prefix(">="), rest.strip_prefix("<=")) {
@@ -146,12 +114,17 @@ impl Condition {
         Ok(Condition { text: text.trim().to_owned(), what, is, number, unit })
     }
 
-    /// Returns whether it is false without a change, and true for a large enough growth.
-    pub(crate) fn is_upper_limit(&self) -> bool {
-        !self.is.holds(0.0, self.number) && self.is.holds(f64::INFINITY, self.number)
+    /// Tests a value that has the unit of `number`.
+    pub fn holds(&self, value: f64) -> bool {
+        self.is.holds(value, self.number)
     }
 
-    pub(crate) fn compares_sums(&self) -> bool {
+    /// Returns whether it is false without a change, and true for a large enough growth.
+    pub fn is_upper_limit(&self) -> bool {
+        !self.holds(0.0) && self.holds(f64::INFINITY)
+    }
+
+    pub fn compares_sums(&self) -> bool {
         !matches!(self.what, What::Finding(_))
     }
 }

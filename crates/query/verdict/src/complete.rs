@@ -1,0 +1,15 @@
+//! Completes the report of a querier, for `/api/v1/compare` and for MCP.
+
+use flamestore_report::Report;
+
+use crate::answer;
+use crate::gate::Gate;
+
+/// Adds the doubts, the outcomes of the conditions, the leading figure and the sentences. They need only the finished
+/// report, so it may come from a querier of the previous release.
+pub fn complete(report: &mut Report, gate: &Gate) {
+    report.iterations = gate.iterations(report);
+    report.doubts = gate.doubts(report);
+    report.conditions = gate.results(report);
+    report.answer = answer::of(report, gate.sides());
+}

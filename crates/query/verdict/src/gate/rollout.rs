@@ -1,0 +1,273 @@
+//! Selects the findings of `/api/v1/regressions` that concern a rollout, and decides whether it may go on.
+//!
+//! The first of these that is true gives the outcome:
+//!
+//! 1. It *fails* if a selected finding is open, and its service was read completely. A resolved finding counts if a
+//!    version is asked for, because that version stays slow after its rollback. Locks and notices count only on request.
+//! 2. It is *partial* if findings that would count may be missing.
+//! 3. It has *too little data* if no service got the version, if one has run it for too short a time, or if the search
+//!    could make no statement about one.
+//! 4. It *passes*.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use flamestore_model::kubernetes::short_digest;
+use flamestore_model::time_text::rfc3339;
+use flamestore_model::{ProfileType, QuantityKind};
+use flamestore_report::gate::{RolloutOutcome, RolloutResult};
+use flamestore_report::regressions::{
+    CheckStatus, DeployMark, Regression, RegressionKind, RegressionReport, RegressionState, ServiceCheck,
+};
+
+/// The options of a request. The default selects all findings, and asks for no outcome.
+#[derive(Debug, Default)]
+pub struct Rollout {
+    /// Only the findings that this version, tag or digest brought.
+    pub version: Option<String>,
+    /// Only functions whose share grew by at least this fraction of the whole.
+    pub min_share: Option<f64>,
+    pub wants_outcome: bool,
+    /// A version that has run for less time cannot pass.
+    pub min_duration: Duration,
+    pub counts_locks: bool,
+    pub counts_notices: bool,
+}
+
+impl Rollout {
+    /// Removes the other findings, and adds the outcome and the remarks. The locks must have been set apart.
+    pub fn complete(&self, report: &mut RegressionReport) {
+        self.select(report);
+        report.warnings = self.warnings(report);
+        report.partial_reason = report.partial.then(|| partial_words(report));
+        report.gate = self.wants_outcome.then(|| self.judge(report));
+    }
+
+    fn select(&self, report: &mut RegressionReport) {
+        let lists = [&mut report.regressions, &mut report.lock_regressions, &mut report.notices];
+        let versions = self.version.as_deref().map(|version| versions_meant(version, &report.deploys));
+        for findings in lists {
+            if let Some(versions) = &versions {
+                findings.retain(|one| one.version.as_ref().is_some_and(|version| versions.contains(version)));
+            }
+            if let Some(min_share) = self.min_share {
+                findings.retain(|one| is_large_enough(one, min_share));
+            }
+        }
+    }
+
+    fn warnings(&self, report: &RegressionReport) -> Vec<String> {
+        let mut warnings = Vec::from_iter(self.version.as_deref().and_then(|tag| moved_tag(tag, &report.deploys)));
+        if self.counts_locks && !report.has_locks() {
+            warnings.push("no lock was judged: no thread has waited, or the profiler for locks is off".to_owned());
+        }
+        warnings
+    }
+
+    fn judge(&self, report: &RegressionReport) -> RolloutResult {
+        if let Some(finding) = self.failing_finding(report) {
+            RolloutResult { outcome: RolloutOutcome::Fails, text: finding.summary.clone() }
+        } else if self.may_lack_findings(report) {
+            RolloutResult { outcome: RolloutOutcome::Partial, text: partial_words(report) }
+        } else if let Some(lack) = self.lack_of_data(report) {
+            RolloutResult { outcome: RolloutOutcome::TooLittleData, text: format!("too little data: {lack}") }
+        } else {
+            RolloutResult { outcome: RolloutOutcome::Passes, text: "no regression was found".to_owned() }
+        }
+    }
+
+    fn failing_finding<'a>(&self, report: &'a RegressionReport) -> Option<&'a Regression> {
+        let locks: &[Regression] = if self.counts_locks { &report.lock_regressions } else { &[] };
+        let notices: &[Regression] = if self.counts_notices { &report.notices } else { &[] };
+        let mut findings = report.regressions.iter().chain(locks).chain(notices);
+        findings.find(|one| self.counts_state(one.state) && !is_in_partial_data(one, report))
+    }
+
+    fn counts_state(&self, state: RegressionState) -> bool {
+        match state {
+            RegressionState::Open => true,
+            RegressionState::Resolved => self.version.is_some(),
+            RegressionState::Accepted => false,
+        }
+    }
+
+    fn may_lack_findings(&self, report: &RegressionReport) -> bool {
+        let may_lack_locks = self.counts_locks && report.lock_services.iter().any(is_incomplete);
+        let may_lack_notices = self.counts_notices && report.notice_services.iter().any(is_incomplete);
+        report.partial || may_lack_locks || may_lack_notices
+    }
+
+    /// Returns what the data lacks for a pass, in words.
+    fn lack_of_data(&self, report: &RegressionReport) -> Option<String> {
+        if report.services.is_empty() {
+            return Some("no service has profiles of CPU, memory or locks in the range".to_owned());
+        }
+        let Some(version) = &self.version else {
+            return deciding(report.services.iter().collect()).into_iter().find_map(insufficiency);
+        };
+        let versions = versions_meant(version, &report.deploys);
+        let running_time = |check: &ServiceCheck| running_time(check, &versions, &report.deploys);
+        let deployed = Vec::from_iter(report.services.iter().filter(|check| running_time(check).is_some()));
+        if deployed.is_empty() {
+            let since = rfc3339(report.from_ms - report.from_ms.rem_euclid(1000));
+            return Some(format!("no service changed to version {version} since {since}"));
+        }
+        deciding(deployed).into_iter().find_map(|check| {
+            if running_time(check) < Some(self.min_duration) {
+                return Some(format!("{} {version} has run for less than --min-duration", check.program_name()));
+            }
+            insufficiency(check)
+        })
+    }
+}
+
+/// Returns the versions that a request means. A tag that has moved means the newest image of each workload.
+fn versions_meant(version: &str, deploys: &[DeployMark]) -> BTreeSet<String> {
+    let mut newest = BTreeMap::new();
+    for deploy in deploys.iter().filter(|one| one.image_tag.as_deref() == Some(version)) {
+        newest.insert((&deploy.service, &deploy.container, &deploy.workload), deploy.version.as_str());
+    }
+    newest.into_values().chain([version]).chain(short_digest(version)).map(str::to_owned).collect()
+}
+
+/// Returns a warning if `version` is a tag that has moved.
+fn moved_tag(version: &str, deploys: &[DeployMark]) -> Option<String> {
+    if !deploys.iter().any(|one| one.image_tag.as_deref() == Some(version)) {
+        return None;
+    }
+    let digests = Vec::from_iter(versions_meant(version, deploys).into_iter().filter(|one| one != version)).join(", ");
+    Some(format!(
+        "judged {version} as the image {digests}, which can be the previous one: pass the digest to --version"
+    ))
+}
+
+/// Leaks and waiting are amounts, so their shares do not count.
+fn is_large_enough(one: &Regression, min_share: f64) -> bool {
+    one.kind == RegressionKind::Growth || one.waiting.is_some() || one.after.share - one.before.share >= min_share
+}
+
+/// Returns the longest time for which a workload has run the newest of `versions`, if it got any of them. The time of
+/// an earlier image does not count for a rebuild with the same tag.
+fn running_time(check: &ServiceCheck, versions: &BTreeSet<String>, deploys: &[DeployMark]) -> Option<Duration> {
+    let own = Vec::from_iter(deploys.iter().filter(|one| concerns(one, check) && versions.contains(&one.version)));
+    let newest = own.iter().max_by_key(|one| one.time_ms)?;
+    let of_newest = own.iter().filter(|one| one.version == newest.version);
+    of_newest.map(|one| Duration::from_millis(one.last_ms.abs_diff(one.time_ms))).max()
+}
+
+fn concerns(deploy: &DeployMark, check: &ServiceCheck) -> bool {
+    deploy.service == check.service && deploy.workload == check.workload && deploy.container == check.container
+}
+
+/// Growth of memory takes hours to show, so a service with a rate, such as CPU time, needs enough data only for that.
+fn deciding(mut checks: Vec<&ServiceCheck>) -> Vec<&ServiceCheck> {
+    let with_rate = BTreeSet::from_iter(checks.iter().copied().filter(|one| is_rate(one)).map(|one| &one.service));
+    checks.retain(|check| is_rate(check) || !with_rate.contains(&check.service));
+    checks
+}
+
+fn is_rate(check: &ServiceCheck) -> bool {
+    ProfileType::parse(&check.profile_type).is_ok_and(|one| QuantityKind::of(&one) == QuantityKind::Rate)
+}
+
+fn insufficiency(check: &ServiceCheck) -> Option<String> {
+    if check.status != CheckStatus::Insufficient {
+        return None;
+    }
+    status_words(check)
+}
+
+fn status_words(check: &ServiceCheck) -> Option<String> {
+    Some(format!("{}: {}", check.program_name(), check.reason.as_ref()?))
+}
+
+/// A regression in partial data may be none.
+fn is_in_partial_data(finding: &Regression, report: &RegressionReport) -> bool {
+    all_checks(report).any(|check| {
+        check.status == CheckStatus::Partial
+            && check.service == finding.service
+            && check.workload == finding.workload
+            && check.profile_type == finding.profile_type
+    })
+}
+
+fn partial_words(report: &RegressionReport) -> String {
+    let why = all_checks(report).find(|check| is_incomplete(check)).and_then(status_words);
+    format!("the answer is partial: {}", why.as_deref().unwrap_or("the server could not read all profiles"))
+}
+
+fn all_checks(report: &RegressionReport) -> impl Iterator<Item = &ServiceCheck> {
+    report.services.iter().chain(&report.lock_services).chain(&report.notice_services)
+}
+
+fn is_incomplete(check: &ServiceCheck) -> bool {
+    matches!(check.status, CheckStatus::Partial | CheckStatus::Skipped)
+}
+
+#[cfg(test)]
+mod tests {
+    use RolloutOutcome::{Fails, Passes, TooLittleData};
+
+    use super::*;
+
+    const CPU: &str = "process_cpu:cpu:nanoseconds:cpu:nanoseconds";
+
+    fn outcome(statuses: [CheckStatus; 2], state: Option<RegressionState>) -> RolloutOutcome {
+        let check = |(profile_type, status): (&str, CheckStatus)| ServiceCheck {
+            traffic: None,
+            container: None,
+            workload: None,
+            service: "app".into(),
+            profile_type: profile_type.into(),
+            status,
+            reason: Some("a reason".into()),
+        };
+        let regression =
+            |state| Regression { service: "app".into(), profile_type: CPU.into(), state, ..Regression::default() };
+        let report = RegressionReport {
+            regressions: state.map(regression).into_iter().collect(),
+            services: [CPU, "memory:inuse_space:bytes:space:bytes"].into_iter().zip(statuses).map(check).collect(),
+            partial: statuses.iter().any(|status| matches!(status, CheckStatus::Partial | CheckStatus::Skipped)),
+            ..RegressionReport::default()
+        };
+        Rollout::default().judge(&report).outcome
+    }
+
+    #[test]
+    fn a_lock_fails_a_rollout_only_on_request() {
+        let mutex = "mutex:delay:nanoseconds:contentions:count";
+        let checks = serde_json::json!([
+            {"service": "app", "profileType": CPU, "status": "examined"},
+            {"service": "app", "profileType": mutex, "status": "insufficient", "reason": "a reason"},
+        ]);
+        let mut report = RegressionReport {
+            regressions: vec![Regression { profile_type: mutex.into(), ..Regression::default() }],
+            services: serde_json::from_value(checks).unwrap(),
+            ..RegressionReport::default()
+        };
+        report.set_locks_apart();
+        let rollout = |counts_locks| Rollout { counts_locks, ..Rollout::default() };
+        assert_eq!(rollout(false).judge(&report).outcome, Passes);
+        assert_eq!(rollout(true).judge(&report).outcome, Fails);
+        report.lock_regressions.clear();
+        report.lock_services[0].status = CheckStatus::Skipped;
+        assert_eq!(rollout(false).judge(&report).outcome, Passes);
+        assert_eq!(rollout(true).judge(&report).outcome, RolloutOutcome::Partial);
+        assert!(rollout(true).warnings(&report).is_empty());
+        report.lock_services.clear();
+        assert!(rollout(true).warnings(&report)[0].starts_with("no lock was judged"));
+    }
+
+    #[test]
+    fn only_an_open_regression_in_complete_data_fails_a_rollout() {
+        use CheckStatus::{Examined, Insufficient, Partial, Skipped};
+        use RegressionState::{Accepted, Open, Resolved};
+        assert_eq!(outcome([Examined, Skipped], Some(Open)), Fails);
+        assert_eq!(outcome([Partial, Examined], Some(Open)), RolloutOutcome::Partial);
+        assert_eq!(outcome([Examined, Skipped], None), RolloutOutcome::Partial);
+        assert_eq!(outcome([Examined, Examined], Some(Accepted)), Passes);
+        assert_eq!(outcome([Examined, Examined], Some(Resolved)), Passes);
+        assert_eq!(outcome([Examined, Insufficient], None), Passes);
+        assert_eq!(outcome([Insufficient, Examined], None), TooLittleData);
+    }
+}
