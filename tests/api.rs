@@ -46,6 +46,7 @@ mod recording;
 mod refusals;
 mod regressions;
 mod retention;
+mod rollouts;
 mod runtime;
 mod self_profile;
 mod services;

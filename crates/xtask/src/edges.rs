@@ -16,7 +16,9 @@ const ROLES: &str = "compactor distributor ingester querier query-frontend store
 const FORBIDDEN: &[(&str, &str)] = &[
     (ROLES, ROLES),
     (ROLES, "flamectl"),
-    ("model codec pprof formats stacks flamegraph compare detect report symtab import", "clock tasks memory"),
+    ("model codec pprof formats stacks flamegraph compare detect report verdict symtab import", "clock tasks memory"),
+    ("compare detect report", "verdict"),
+    ("verdict", "contract"),
     ("analysis contract ingest", "objstore rpc"),
     ("server", "compaction head scan wal"),
     ("distributor", "analysis compaction head scan wal"),
@@ -24,7 +26,7 @@ const FORBIDDEN: &[(&str, &str)] = &[
     ("querier store-gateway", "compaction engine wal"),
     ("compactor", "analysis engine wal"),
     ("ingester store-gateway", "analysis"),
-    ("flamectl", "rpc server"),
+    ("flamectl", "rpc server verdict"),
 ];
 
 /// Crates, and those that they may reach only through others.

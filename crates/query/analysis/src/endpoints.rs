@@ -14,6 +14,7 @@ use flamestore_report::costs::CostReport;
 use flamestore_report::endpoints::{EndpointReport, EndpointRow};
 use flamestore_report::spans::{SPAN_NAME, SpanReport};
 use flamestore_report::wording::cost_unit;
+use flamestore_verdict::traffic::Traffic;
 use foldhash::HashMap;
 use futures::{FutureExt, StreamExt, TryStreamExt};
 use serde::{Deserialize, Serialize};
@@ -23,7 +24,6 @@ use crate::costs::CostsRequest;
 use crate::quantities::quantity_query;
 use crate::select::CheckedSelect;
 use crate::session::{MAX_MERGES, Session};
-use crate::traffic::Traffic;
 use crate::types::TypesRequest;
 
 /// Maximum number of services that are read. The most expensive ones are.
@@ -160,7 +160,7 @@ impl Session {
             let Some(counts) = self.stored_counts(service, range).await? else { return Ok(None) };
             let selector = all.selector.clone().and(Matcher::equal(SERVICE_NAME, service));
             let traffic = self.traffic(&counts, &CheckedSelect { selector, ..all.clone() }, range).await?;
-            Ok::<_, Fault>(traffic.map(|traffic| (service.clone(), traffic)))
+            Ok::<_, Fault>(traffic.map(|stored| (service.clone(), stored.traffic)))
         };
         let mut reads = Vec::new();
         for service in services {

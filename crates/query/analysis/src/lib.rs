@@ -1,6 +1,7 @@
 //! Answers whole requests from stored profiles. It knows only a [`Reader`](flamestore_contract::Reader), and no process.
 //!
 //! A [`Caller`] sends a [`QuerierRequest`] to the [`Queriers`]. One of them runs it in a [`Session`], and returns the small result.
+//! It reads, and the crate `verdict` judges what comparisons and findings mean.
 //! `request.rs` lists all requests. To follow a query for a flame graph, start at [`Session::stacks`].
 
 pub mod advice;
@@ -16,7 +17,6 @@ pub mod endpoints;
 pub mod export;
 pub mod heatmap;
 mod history;
-mod instances;
 mod known_time;
 mod limits;
 pub mod lines;

@@ -2,35 +2,31 @@
 //!
 //! [`subjects`] lists the services and profile types to examine. For each, [`history`] feeds the detection with
 //! ordinary queries, and [`describe`] turns its results into the response. [`screen`] has the requests of the continuous
-//! evaluation. Nothing is kept between requests.
+//! evaluation. Nothing is kept between requests. The rules are in the crate `verdict`.
 
 mod changed_code;
 mod deploys;
 mod describe;
-mod digests;
 mod growth;
 mod history;
-mod owner;
 mod rebuilds;
 mod requests;
 mod screen;
 mod subjects;
-mod workloads;
 
-use flamestore_detect::{BASELINE_MS, HistoryScope, LoadChange, MAX_DEPLOYS, Method, Sufficiency};
+use flamestore_detect::{BASELINE_MS, HistoryScope};
 use flamestore_flamegraph::quantity::QuantityOptions;
 use flamestore_model::labels::names::SPAN_NAME;
 use flamestore_model::marks::Mark;
 use flamestore_model::{Fault, Selector};
 use flamestore_report::regressions::{CheckStatus, DeployMark, Regression, RegressionReport, ServiceCheck};
-use flamestore_report::traffic::RequestVerdict;
+use flamestore_verdict::regressions::status::{Examination, Outcome};
 use futures::future::try_join_all;
 use serde::{Deserialize, Serialize};
 
 use crate::session::{MAX_MERGES, Session};
 pub use growth::GrowthRequest;
 use history::StoredHistory;
-pub(crate) use history::version_label;
 use rebuilds::Described;
 pub use screen::{AnalyseRequest, Candidate, RECENT_MS, RecheckRequest, ScreenOutcome, ScreenRequest, ScreenState};
 pub use subjects::Subject;
@@ -69,51 +65,12 @@ impl DeploysRequest {
     pub const MAX_SUBJECTS: usize = MAX_MERGES;
 }
 
-/// Returns the limits of a search that had enough data, if it has any.
-fn limits_of(history: &StoredHistory<'_>, described: &Described) -> Option<String> {
-    let load_change = described.load_change.as_ref().filter(|_| !history.subject.is_further_measure).map(load_words);
-    let mut limits = Vec::from_iter(load_change.as_deref());
-    limits.extend(described.traffic.iter().filter(|remark| remark.verdict.is_some()).map(|remark| &*remark.text));
-    if described.found.iter().any(|(finding, _)| finding.leak().is_some_and(|leak| leak.assumes_restart)) {
-        limits.push("sudden falls count as restarts, so an emptied cache looks like a leak");
-    }
-    if described.has_more_episodes {
-        limits.push("not all short episodes could be examined: use a shorter range");
-    }
-    if history.mixes_workloads {
-        limits.push("its many workloads are examined together: select one by its label");
-    }
-    if history.versions > MAX_DEPLOYS {
-        limits.push("only the latest of many versions are compared: use a shorter range");
-    }
-    if history.measure().method == Method::Locks {
-        limits
-            .push("a lock in one of many instances can be missed, and so can the first and the last waiting of a JVM");
-    }
-    (!limits.is_empty()).then(|| limits.join("; "))
-}
-
 /// Refused profiles are often the most expensive ones, so the others prove nothing.
 async fn has_refusals(history: &StoredHistory<'_>, from_ms: i64, until_ms: i64) -> Result<bool, Fault> {
     let (from_ms, until_ms) = history.stored_part(from_ms, until_ms);
     let scope = HistoryScope { from_ms, until_ms, ..HistoryScope::default() };
     let quantities = history.quantities(&scope, QuantityOptions::default()).await?;
     Ok(quantities.total.summary.marks.contains(Mark::REFUSED_PROFILES))
-}
-
-fn load_words(LoadChange { version, change, .. }: &LoadChange) -> String {
-    let percent = (100.0 * change.abs()).round();
-    if *change > 0.0 {
-        format!(
-            "an instance of version {version} costs {percent} % more: that is more load, or all functions are slower; counts of \
-             requests would tell"
-        )
-    } else {
-        format!(
-            "an instance of version {version} seems to have {percent} % less load, which can hide a slower function: ask again \
-             when it has the usual load"
-        )
-    }
 }
 
 impl Session {
@@ -149,9 +106,9 @@ impl Session {
         described
             .traffic
             .retain(|remark| !subject.is_further_measure && is_selected(&remark.version_label, &remark.version));
-        let limits = limits_of(&history, &described);
-        let Described { found, sufficiency, notices_error, traffic, .. } = described;
-        let is_undecided = traffic.iter().any(|remark| remark.verdict == Some(RequestVerdict::OtherTraffic));
+        let Described { found, sufficiency, has_more_episodes, notices_error, load_change, traffic: remarks } =
+            described;
+        let assumes_restart = found.iter().any(|(finding, _)| finding.leak().is_some_and(|leak| leak.assumes_restart));
         let mut all: Vec<Regression> = Vec::new();
         for (_, mut regression) in found {
             regression.avoid_id_of_namesake(&all);
@@ -163,23 +120,22 @@ impl Session {
 
         let has_refusals = has_refusals(&history, from_ms, until_ms).await?;
         let partial = has_refusals || !self.report.completeness().is_complete();
-        let has_cut_stacks = self.report.completeness().lacks(&flamestore_model::Missing::Stacks);
-        let (status, reason) = match sufficiency {
-            _ if self.has_missed_data() => (CheckStatus::Partial, Some("some profiles could not be read")),
-            _ if has_cut_stacks => (CheckStatus::Partial, Some("the stacks exceed querier.max_query_bytes")),
-            _ if has_refusals => (CheckStatus::Partial, Some("some profiles were refused: see flamectl refusals")),
-            _ if history.misses_leaks && regressions.is_empty() => {
-                (CheckStatus::Insufficient, Some("the profiler sends only new objects, so it cannot see a leak"))
-            }
-            Sufficiency::Enough if is_undecided => (CheckStatus::Insufficient, limits.as_deref()),
-            Sufficiency::Enough => (CheckStatus::Examined, limits.as_deref()),
-            Sufficiency::NoData => (CheckStatus::Insufficient, Some("there are no profiles in the range")),
-            Sufficiency::TooShort => (CheckStatus::Insufficient, Some("the history is too short for a baseline")),
-            Sufficiency::TooFewSamples => (CheckStatus::Insufficient, Some("the profiles have too few samples")),
-        };
-        let harmless = Vec::from_iter(traffic.iter().filter(|it| it.verdict.is_none()).map(|it| &*it.text));
-        let traffic = (!harmless.is_empty()).then(|| harmless.join("; "));
-        let services = vec![ServiceCheck { traffic, ..subject.check(status, reason.map(str::to_owned)) }];
+        let Outcome { status, reason, traffic } = Examination {
+            method: history.measure().method,
+            sufficiency,
+            has_unread_profiles: self.has_missed_data(),
+            has_cut_stacks: self.report.completeness().lacks(&flamestore_model::Missing::Stacks),
+            has_refused_profiles: has_refusals,
+            may_miss_leak: history.misses_leaks && regressions.is_empty(),
+            assumes_restart,
+            has_more_episodes,
+            mixes_workloads: history.mixes_workloads,
+            versions: history.versions,
+            load_change: if subject.is_further_measure { None } else { load_change.as_ref() },
+            remarks: &remarks,
+        }
+        .outcome();
+        let services = vec![ServiceCheck { traffic, ..subject.check(status, reason) }];
         let skipped_notices = notices_error.map(|fault| {
             subject.check(CheckStatus::Skipped, Some(format!("the search for notices failed: {}", fault.message)))
         });

@@ -1,37 +1,28 @@
-//! Reads the counts of requests that belong to some profiles. See ADR 45.
-//!
-//! Counts divide nothing, because equal code has no constant cost of a request. They answer two questions that the search for
-//! causes leaves open: [`mix`] whether a cause is only a busier endpoint, and [`verdict`] whether growth in all functions is load.
+//! Reads the counts of requests that belong to some profiles. The crate `verdict` judges them. See ADR 45.
 
-mod mix;
-mod outliers;
-mod verdict;
+use std::collections::BTreeSet;
 
-use std::collections::{BTreeMap, BTreeSet};
-
-use flamestore_compare::Sides;
+use flamestore_compare::{Side, Sides};
 use flamestore_contract::Query;
-use flamestore_flamegraph::quantity::{Quantities, QuantityOptions, QuantityPoint, QuantitySeries, Summary};
+use flamestore_flamegraph::quantity::{Quantities, QuantityOptions, Summary};
 use flamestore_model::labels::names::{PROFILE_NAME, PROFILE_TYPE, SERVICE_NAME, SPAN_NAME};
-use flamestore_model::marks::Mark;
 use flamestore_model::meaning::table::REQUESTS;
 use flamestore_model::profilers::{PROFILER_LABELS, ProfilerKind};
 use flamestore_model::time::{MILLISECOND_NANOS, MINUTE_MS};
-use flamestore_model::{
-    Fault, LabelQuery, LabelSet, Labels, LabelsWanted, Matcher, ProfileType, Select, Selector, TimeRange, requests,
-    senders,
-};
+use flamestore_model::{Fault, LabelQuery, LabelsWanted, Matcher, ProfileType, Select, Selector, TimeRange, requests};
+use flamestore_report::traffic::{RequestVerdict, TrafficChange};
+use flamestore_verdict::labels::labels_of;
+use flamestore_verdict::traffic::all_requests::{self, Circumstances};
+use flamestore_verdict::traffic::changes::Changes;
+use flamestore_verdict::traffic::coverage::{CountsAndCosts, covering_counts};
+use flamestore_verdict::traffic::mix::{self, ChangedFunction, Mix};
+use flamestore_verdict::traffic::{Rates, Traffic};
 
+use crate::confined::containing;
 use crate::quantities::{finished, quantity_query, without_end};
 use crate::select::CheckedSelect;
 use crate::session::Session;
-pub(crate) use mix::ChangedFunction;
-pub(crate) use verdict::{Changes, Circumstances, MIN_CHANGE};
 
-/// Counts apply if they cover this part of the profiles.
-const MIN_COVERAGE: f64 = 0.9;
-/// The counts of a minute arrive from Prometheus within this time after its start.
-const MAX_DELAY_MS: i64 = 5 * MINUTE_MS;
 /// The largest endpoints are told apart. The others count as one.
 const MAX_ENDPOINTS: usize = 1_000;
 /// The counts are checked for each minute, or in this many steps of a longer range.
@@ -47,70 +38,16 @@ pub(crate) struct StoredCounts {
     are_of_profiler: bool,
 }
 
-/// The requests of some profiles, and their cost, in the time that has both.
+/// The traffic of some profiles, with the selection that further reads need.
 #[derive(Debug, Clone)]
-pub(crate) struct Traffic {
+pub(crate) struct StoredTraffic {
     /// The profiles of the counted requests. Their selection is wider than asked if the counts lack some labels.
     wanted: CheckedSelect,
-    /// Its end is excluded.
-    range: TimeRange,
-    profiles: Summary,
-    /// The requests are one number, as a load test states it.
-    pub(crate) is_one_number: bool,
-    pub(crate) requests: Rates,
-    pub(crate) costs: Rates,
-    /// The rates lack these steps, because their counts are wrong.
-    left_out: LeftOut,
+    pub(crate) traffic: Traffic,
 }
 
-/// Some steps of a range.
-#[derive(Debug, Clone, Default)]
-struct LeftOut {
-    starts_ms: BTreeSet<i64>,
-    step_ms: i64,
-}
-
-impl LeftOut {
-    /// Returns the steps of a series that overlap these steps.
-    fn in_steps_of(&self, series: &QuantitySeries, step_ms: i64) -> LeftOut {
-        let overlaps =
-            |start_ms: &i64| self.starts_ms.range(start_ms - self.step_ms + 1..start_ms + step_ms).next().is_some();
-        LeftOut { starts_ms: series.points.iter().map(|point| point.time_ms).filter(overlaps).collect(), step_ms }
-    }
-
-    /// Integrates a figure of a series over these steps.
-    fn integral(&self, series: &QuantitySeries, figure: fn(&QuantityPoint) -> f64) -> f64 {
-        let points = series.points.iter().filter(|point| self.starts_ms.contains(&point.time_ms));
-        points.map(|point| figure(point) * point.seconds).sum()
-    }
-
-    fn seconds(&self, series: &QuantitySeries) -> f64 {
-        self.integral(series, |_| 1.0)
-    }
-}
-
-/// Rates of all instances together, in a second.
-#[derive(Debug, Clone, Default)]
-pub(crate) struct Rates {
-    total: f64,
-    /// Without the work that has no endpoint.
-    by_endpoint: BTreeMap<String, f64>,
-}
-
-impl Rates {
-    /// `seconds` include the steps that are left out.
-    fn of(quantities: &Quantities, seconds: f64, left_out: &LeftOut) -> Rates {
-        let seconds = seconds - left_out.seconds(&quantities.total);
-        let rate = |series: &QuantitySeries| {
-            (series.summary.amount - left_out.integral(series, |point| point.value)).max(0.0) / seconds
-        };
-        let named = quantities.groups.iter().filter_map(|group| Some((endpoint_of(group)?.to_owned(), rate(group))));
-        Rates { total: rate(&quantities.total), by_endpoint: named.collect() }
-    }
-
-    pub(crate) fn of_endpoint(&self, name: &str) -> f64 {
-        self.by_endpoint.get(name).copied().unwrap_or(0.0)
-    }
+pub(crate) fn changes_of(sides: &Sides<StoredTraffic>) -> Changes<'_> {
+    Changes { traffic: sides.as_ref().map(|side| &side.traffic) }
 }
 
 impl StoredCounts {
@@ -146,65 +83,47 @@ impl Session {
         counts: &StoredCounts,
         asked: &CheckedSelect,
         range: TimeRange,
-    ) -> Result<Option<Traffic>, Fault> {
+    ) -> Result<Option<StoredTraffic>, Fault> {
         self.traffic_within(counts, asked, range, None).await
     }
 
-    /// A part of a range takes the wrong steps from the `whole_range`, because they can be most of the part.
+    /// `whole` is the traffic of a range that contains this one.
     async fn traffic_within(
         &self,
         counts: &StoredCounts,
         asked: &CheckedSelect,
         range: TimeRange,
-        whole_range: Option<&LeftOut>,
-    ) -> Result<Option<Traffic>, Fault> {
+        whole: Option<&Traffic>,
+    ) -> Result<Option<StoredTraffic>, Fault> {
         if asked.has_ids() || !asked.stacks.wants_all() {
             return Ok(None);
         }
-        let whole = self.summary_of(asked, range).await?;
+        let profiles = self.summary_of(asked, range).await?;
         let selector = counts.selector_within(&asked.selector);
-        let counted = CheckedSelect::new(counts.profile_type.clone(), selector.clone());
-        let profiled = time_of(&whole).cut(range);
+        let of_counts = CheckedSelect::new(counts.profile_type.clone(), selector.clone());
+        let profiled = time_of(&profiles).cut(range);
         let steps = MinuteSteps::over(profiled);
-        let requests = self.by_endpoint(&counted, profiled, steps).await?;
-        let mut of_requests = requests.total.summary;
-        if counts.are_of_profiler {
-            of_requests = Summary { amount: of_requests.amount, profiles: of_requests.profiles, ..whole };
-        }
-        let awaited_ms = whole.last_ms - of_requests.last_ms.max(self.limits.now_ms - MAX_DELAY_MS);
-        let due_seconds = whole.covered_seconds - awaited_ms.max(0) as f64 / 1e3;
-        if of_requests.amount <= 0.0 || of_requests.covered_seconds < MIN_COVERAGE * due_seconds {
+        let requests = self.by_endpoint(&of_counts, profiled, steps).await?;
+        let Some(counted) =
+            covering_counts(requests.total.summary, profiles, counts.are_of_profiler, self.limits.now_ms)
+        else {
             return Ok(None);
-        }
-
-        let range = time_of(&of_requests).cut(range);
-        let wanted = CheckedSelect { selector, ..asked.clone() };
-        let (costs, own) = futures::try_join!(self.by_endpoint(&wanted, range, steps), self.summary_of(asked, range))?;
-        let mut profiles = costs.total.summary;
-        let is_covered = profiles.amount > 0.0 && own.amount >= MIN_COVERAGE * profiles.amount;
-        let left_out = match whole_range {
-            Some(known) => known.in_steps_of(&requests.total, steps.step_ms),
-            None if verdict::is_work(&wanted.profile_type) => {
-                LeftOut { starts_ms: outliers::wrong_steps(&requests, &costs), step_ms: steps.step_ms }
-            }
-            None => LeftOut::default(),
         };
-        let kept_seconds = profiles.covered_seconds - left_out.seconds(&costs.total);
-        if !left_out.starts_ms.is_empty() {
-            // Several endpoints can each be wrong in other steps. Too few steps then remain to stand for the range.
-            let min_seconds = if whole_range.is_some() { 1.0 } else { profiles.covered_seconds / 3.0 };
-            if kept_seconds < min_seconds {
-                return Ok(None);
-            }
-            let left_out_seconds = left_out.integral(&costs.total, |point| point.instances);
-            profiles.instances = (profiles.profiled_seconds - left_out_seconds) / kept_seconds;
-        }
-        let requests = Rates::of(&requests, of_requests.covered_seconds, &left_out);
-        // A number for more than an hour is stored in parts.
-        let max_parts = (of_requests.covered_seconds / 3600.0).ceil();
-        let is_one_number = of_requests.profiles as f64 <= max_parts && requests.by_endpoint.is_empty();
-        let costs = Rates::of(&costs, profiles.covered_seconds, &left_out);
-        Ok(is_covered.then_some(Traffic { wanted, range, profiles, is_one_number, requests, costs, left_out }))
+
+        let range = time_of(&counted).cut(range);
+        let wanted = CheckedSelect { selector, ..asked.clone() };
+        let (costs, selected) =
+            futures::try_join!(self.by_endpoint(&wanted, range, steps), self.summary_of(asked, range))?;
+        let read = CountsAndCosts {
+            profile_type: &asked.profile_type,
+            range,
+            step_ms: steps.step_ms,
+            requests: &requests,
+            counted,
+            costs: &costs,
+            selected_amount: selected.amount,
+        };
+        Ok(read.traffic(whole).map(|traffic| StoredTraffic { wanted, traffic }))
     }
 
     /// Returns `None` unless the counts cover both sides, and their profiles are exact enough for a verdict.
@@ -213,13 +132,83 @@ impl Session {
         counts: Sides<&StoredCounts>,
         wanted: Sides<&CheckedSelect>,
         ranges: Sides<TimeRange>,
-    ) -> Result<Option<Sides<Traffic>>, Fault> {
+    ) -> Result<Option<Sides<StoredTraffic>>, Fault> {
         let (before, after) = futures::try_join!(
             Box::pin(self.traffic(counts.before, wanted.before, ranges.before)),
             Box::pin(self.traffic(counts.after, wanted.after, ranges.after)),
         )?;
-        let is_exact = |side: &Traffic| side.profiles.marks.iter().all(|mark| mark != Mark::ROUGH_ENDPOINTS);
-        Ok(before.filter(is_exact).zip(after.filter(is_exact)).map(|(before, after)| Sides { before, after }))
+        let (Some(before), Some(after)) = (before, after) else { return Ok(None) };
+        let is_exact = before.traffic.has_exact_endpoints() && after.traffic.has_exact_endpoints();
+        Ok(is_exact.then_some(Sides { before, after }))
+    }
+
+    /// Describes the change of the traffic. If all requests seem to cost more, it also reads the time after the warm-up.
+    pub(crate) async fn judge_traffic(
+        &self,
+        counts: Sides<&StoredCounts>,
+        traffic: &Sides<StoredTraffic>,
+        circumstances: Circumstances,
+    ) -> Result<TrafficChange, Fault> {
+        let mut change = changes_of(traffic).describe(circumstances);
+        if let Some(all) = &mut change.all_requests
+            && all_requests::may_be_warm_up(all.verdict, circumstances)
+            && !self.lasts(counts, traffic, circumstances).await?
+        {
+            all.verdict = RequestVerdict::WarmUp;
+        }
+        Ok(change)
+    }
+
+    async fn lasts(
+        &self,
+        counts: Sides<&StoredCounts>,
+        sides: &Sides<StoredTraffic>,
+        circumstances: Circumstances,
+    ) -> Result<bool, Fault> {
+        let warm_time = all_requests::warm_time(&sides.after.traffic, circumstances.warms_up_slowly);
+        let Some(after) = self.part_of_traffic(counts.after, &sides.after, warm_time).await? else { return Ok(false) };
+        let before = self.warm_baseline(counts.before, &sides.before, circumstances.warms_up_slowly).await?;
+        Ok(all_requests::lasts(Changes { traffic: Sides { before: &before, after: &after } }, circumstances))
+    }
+
+    /// Returns the part of a baseline that warm processes are compared with.
+    pub(crate) async fn warm_baseline(
+        &self,
+        counts: &StoredCounts,
+        whole: &StoredTraffic,
+        warms_up_slowly: bool,
+    ) -> Result<Traffic, Fault> {
+        let warm_time = all_requests::warm_time_of_baseline(&whole.traffic, warms_up_slowly);
+        Ok(self.part_of_traffic(counts, whole, warm_time).await?.unwrap_or_else(|| whole.traffic.clone()))
+    }
+
+    async fn part_of_traffic(
+        &self,
+        counts: &StoredCounts,
+        whole: &StoredTraffic,
+        range: Option<TimeRange>,
+    ) -> Result<Option<Traffic>, Fault> {
+        let Some(range) = range else { return Ok(None) };
+        let part = Box::pin(self.traffic_within(counts, &whole.wanted, range, Some(&whole.traffic))).await?;
+        Ok(part.map(|part| part.traffic))
+    }
+
+    /// Returns the endpoint whose requests explain a cause, if there is one.
+    pub(crate) async fn endpoint_behind(
+        &self,
+        traffic: &Sides<StoredTraffic>,
+        changed: ChangedFunction,
+    ) -> Result<Option<String>, Fault> {
+        let Some(mix) = Mix::of(changes_of(traffic).traffic) else { return Ok(None) };
+        let read = |side: Side| self.rates_of_function(&traffic[side], &changed.name);
+        let (before, after) = futures::try_join!(read(Side::Left), read(Side::Right))?;
+        Ok(mix.endpoint_behind(&Sides { before, after }, &changed).map(str::to_owned))
+    }
+
+    async fn rates_of_function(&self, service: &StoredTraffic, function: &str) -> Result<Rates, Fault> {
+        let all = service.wanted.over(without_end(service.traffic.range));
+        let sums = self.sums_by(containing(all, function)?, [SPAN_NAME].into_iter()).await?;
+        Ok(mix::rates_of_function(&sums, &service.traffic))
     }
 
     async fn summary_of(&self, wanted: &CheckedSelect, range: TimeRange) -> Result<Summary, Fault> {
@@ -272,85 +261,13 @@ impl MinuteSteps {
     }
 }
 
-/// Returns whether some series are of a runtime that costs more for many minutes after its start.
-pub(crate) fn warms_up_slowly(series: &[LabelSet]) -> bool {
-    series.first().is_some_and(|set| senders::warms_up_slowly(&labels_of(set)))
-}
-
-fn labels_of(set: &LabelSet) -> Labels {
-    Labels::from_pairs(set.iter().map(|label| (&*label.name, &*label.value)))
-}
-
-/// Returns `None` for the work that has no endpoint.
-fn endpoint_of(group: &QuantitySeries) -> Option<&str> {
-    group.labels.first().map(|(_, name)| name.as_str()).filter(|name| !name.is_empty())
-}
-
 fn time_of(summary: &Summary) -> TimeRange {
     TimeRange { from_nanos: summary.first_ms * MILLISECOND_NANOS, to_nanos: summary.last_ms * MILLISECOND_NANOS }
-}
-
-impl Traffic {
-    /// Returns the requests of all instances in a second.
-    pub(crate) fn rate(&self) -> f64 {
-        self.requests.total
-    }
-
-    /// Returns the number of minutes that the rates lack, because their counts are wrong.
-    pub(crate) fn left_out_minutes(&self) -> u64 {
-        self.left_out.starts_ms.len() as u64 * (self.left_out.step_ms / MINUTE_MS) as u64
-    }
-
-    /// Returns the number of all requests.
-    pub(crate) fn number(&self) -> f64 {
-        self.rate() * self.profiles.covered_seconds
-    }
-
-    fn cost_of_each(&self) -> f64 {
-        self.costs.total / self.rate()
-    }
-
-    /// Returns the mean cost of the requests of the other endpoints.
-    fn cost_of_each_beside(&self, endpoint: &str) -> f64 {
-        let others = |rates: &Rates| rates.by_endpoint.values().sum::<f64>() - rates.of_endpoint(endpoint);
-        others(&self.costs) / others(&self.requests)
-    }
-
-    /// Returns the part of the cost within spans whose endpoints have counts.
-    fn counted_part(&self) -> f64 {
-        let costs = &self.costs.by_endpoint;
-        let counted = costs.iter().filter(|(name, _)| self.requests.of_endpoint(name) > 0.0);
-        counted.map(|(_, cost)| cost).sum::<f64>() / costs.values().sum::<f64>().max(f64::MIN_POSITIVE)
-    }
-
-    /// Returns `None` unless the counts and the profiles both have the endpoint.
-    pub(crate) fn cost_of_each_in(&self, endpoint: &str) -> Option<f64> {
-        let cost = self.costs.of_endpoint(endpoint) / self.requests.of_endpoint(endpoint);
-        cost.is_normal().then_some(cost)
-    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    /// Ten minutes of some instances. An endpoint has its requests and its cost. The empty one is the work outside of them.
-    pub(super) fn traffic(instances: f64, endpoints: &[(&str, f64, f64)]) -> Traffic {
-        let rates = |value: fn(&(&str, f64, f64)) -> f64| Rates {
-            total: endpoints.iter().map(value).sum(),
-            by_endpoint: endpoints.iter().filter(|it| !it.0.is_empty()).map(|it| (it.0.into(), value(it))).collect(),
-        };
-        let profile_type = ProfileType::parse("process_cpu:cpu:nanoseconds:cpu:nanoseconds").unwrap();
-        Traffic {
-            wanted: CheckedSelect::new(profile_type, Selector::default()),
-            range: TimeRange::EMPTY,
-            profiles: Summary { instances, covered_seconds: 600.0, ..Summary::default() },
-            is_one_number: false,
-            requests: rates(|it| it.1),
-            costs: rates(|it| it.2),
-            left_out: LeftOut::default(),
-        }
-    }
 
     #[test]
     fn counts_get_only_the_conditions_on_their_own_labels() {

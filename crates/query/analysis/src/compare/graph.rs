@@ -31,7 +31,7 @@ impl Session {
             let kind = Query::Tree(TreeQuery::whole(Select::everything(TimeRange::EMPTY)));
             let merged = slices.answer(&kind, Answer::whole(()));
             self.note_truncation(merged.is_partial());
-            Ok::<_, Fault>(SideTree { tree: merged.tree()?.value, service: side.labels.service.clone() })
+            Ok::<_, Fault>(SideTree { tree: merged.tree()?.value, service: side.facts.labels.service.clone() })
         };
         let trees = [tree_of(left, &sides[0])?, tree_of(right, &sides[1])?];
         let limits = self.limits.clone();

@@ -1,29 +1,20 @@
 //! Divides a side into the parts that show its variation: slices of its time range, and some of its instances.
 
-use std::collections::BTreeSet;
 use std::ops::Range;
 
 use flamestore_contract::Query;
-use flamestore_flamegraph::quantity::{Quantities, QuantityOptions, QuantitySeries, Summary};
-use flamestore_model::labels::names::SERVICE_NAME;
+use flamestore_flamegraph::quantity::{Quantities, QuantityOptions, Summary};
 use flamestore_model::time::{DAY_MS, HOUR_MS, MINUTE_MS};
-use flamestore_model::{Fault, LabelSet, Matcher, TimeRange, TreeQuery, value_of};
-use flamestore_report::runs::{RUN_LABEL, RunKind};
+use flamestore_model::{Fault, Matcher, TimeRange, TreeQuery};
+use flamestore_verdict::comparison::side::{SideFacts, SideLabels, Slice, lasting_instances};
 
-use crate::confined::has_endpoints;
-use crate::instances::{instance_label, splits_processes};
 use crate::quantities::{QuantitiesRequest, finished};
 use crate::session::Session;
 use crate::stacktraces::MergeRequest;
-use crate::traffic::warms_up_slowly;
 
 /// Maximum numbers of slices and of single instances.
 const SLICES: i64 = 6;
 const INSTANCES: usize = 6;
-/// A slice of a baseline is set apart only if this many others remain.
-const MIN_USUAL_SLICES: usize = 3;
-/// The first slice of new processes has their warm-up if it costs this many times as much as each other slice.
-const WARM_UP_RATIO: f64 = 1.25;
 /// The number of steps that the costs of the slices are computed from.
 const STEPS: i64 = 600;
 /// Slices begin at whole hours or minutes if they are long enough, so that stored sums and cached results fit.
@@ -34,51 +25,17 @@ const MIN_WHOLE_DAYS: i64 = 5;
 const MAX_SLICES_OF_DAYS: i64 = 7;
 /// A day is whole if it lacks at most this time at each end.
 const DAY_MARGIN_MS: i64 = 15 * MINUTE_MS;
-/// Sides have the same instances if they share this part of them.
-const MIN_SAME_INSTANCES: f64 = 0.8;
 
 /// A side of a comparison.
 #[derive(Debug, Default)]
 pub(super) struct Parts {
     /// `None` if the side cannot be read.
     pub(super) range: Option<TimeRange>,
-    pub(super) labels: SideLabels,
-    pub(super) period: Option<f64>,
-    pub(super) summary: Summary,
-    /// By the label of the instances.
-    quantities: Option<Quantities>,
-    /// The number of instances, or of the groups of instances that `parts` has some of.
-    pub(super) instances: f64,
-    /// The label values of these.
-    names: BTreeSet<String>,
+    pub(super) facts: SideFacts,
+    /// By the label of the instances. The total has steps.
+    pub(super) quantities: Option<Quantities>,
     /// The slices, which cover the side, and then single instances.
     pub(super) parts: Vec<Part>,
-}
-
-/// The facts that the labels of a side show.
-#[derive(Debug, Default)]
-pub(super) struct SideLabels {
-    /// Empty if there are several.
-    pub(super) service: String,
-    pub(super) instance: Option<String>,
-    pub(super) has_endpoints: bool,
-    pub(super) warms_up_slowly: bool,
-    /// `None` unless all series have the same one.
-    pub(super) run: Option<RunKind>,
-}
-
-impl SideLabels {
-    fn of(series: &[LabelSet]) -> SideLabels {
-        let services = BTreeSet::from_iter(series.iter().filter_map(|labels| value_of(labels, SERVICE_NAME)));
-        let runs = BTreeSet::from_iter(series.iter().map(|labels| value_of(labels, RUN_LABEL)));
-        SideLabels {
-            service: if services.len() == 1 { services.into_iter().collect() } else { String::new() },
-            instance: instance_label(series, &[]),
-            has_endpoints: has_endpoints(series),
-            warms_up_slowly: warms_up_slowly(series),
-            run: if runs.len() == 1 { runs.into_iter().flatten().find_map(RunKind::parse) } else { None },
-        }
-    }
 }
 
 #[derive(Debug, Clone)]
@@ -115,13 +72,20 @@ impl Session {
         let (series, period) = self.series_and_period(side.wanted.over(range).select).await?;
         let labels = SideLabels::of(&series);
         let [start_ms, end_ms] = limits_ms(range);
-        let step_ms = Some((end_ms - start_ms) / STEPS + 1);
         let group_by = Vec::from_iter(labels.instance.clone());
-        let options = QuantityOptions { step_ms, group_by, points_limit: 1, ..Default::default() };
+        let options =
+            QuantityOptions { step_ms: Some(step_ms(range)), group_by, points_limit: 1, ..Default::default() };
         let request = QuantitiesRequest { wanted: side.wanted.clone(), start_ms: side.start_ms, end_ms, options };
         let quantities = finished(self.read(Query::Quantities(request.query(&self.limits)?)).await?).await?;
-        Ok(Parts { period, ..Parts::new(side, range, labels, quantities) })
+        let facts = SideFacts::new(start_ms..end_ms, labels, period, &quantities);
+        Ok(Parts::new(side, range, facts, quantities))
     }
+}
+
+/// Returns the length of the steps of a side.
+pub(super) fn step_ms(range: TimeRange) -> i64 {
+    let [start_ms, end_ms] = limits_ms(range);
+    (end_ms - start_ms) / STEPS + 1
 }
 
 fn limits_ms(range: TimeRange) -> [i64; 2] {
@@ -130,45 +94,20 @@ fn limits_ms(range: TimeRange) -> [i64; 2] {
 }
 
 impl Parts {
-    /// Whether both sides have mostly the same instances.
-    pub(super) fn has_instances_of(&self, other: &Parts) -> bool {
-        let shared = self.names.intersection(&other.names).count();
-        shared > 0 && shared as f64 >= MIN_SAME_INSTANCES * self.names.len().max(other.names.len()) as f64
-    }
-
     /// Returns its quantities if they are grouped by the label of the instances of a side.
     pub(super) fn by_instances_of(&self, side: &Parts) -> Option<&Quantities> {
-        self.quantities
-            .as_ref()
-            .filter(|_| side.labels.instance.is_some() && self.labels.instance == side.labels.instance)
+        let label = &side.facts.labels.instance;
+        if label.is_some() && self.facts.labels.instance == *label { self.quantities.as_ref() } else { None }
     }
 
-    /// Returns false if the instance labels show that the other side has other processes.
-    pub(super) fn may_continue_in(&self, other: &Parts) -> bool {
-        self.names.is_empty() || other.names.is_empty() || self.has_instances_of(other)
-    }
-
-    /// Returns the slices of a baseline that do not show its usual variation, as long as enough others do. These are the
-    /// last one, in which the change of an adjacent side may have begun, and the first one, if it has a warm-up.
+    /// Returns the positions of the slices of a baseline that do not show its usual variation.
     pub(super) fn unusual_slices(&self, later: &Parts) -> Vec<usize> {
-        let (Some(range), Some(later_range)) = (self.range, later.range) else { return Vec::new() };
-        let costs = Vec::from_iter(self.parts.iter().filter(|part| part.is_slice()).map(|part| part.cost));
-        let [first, others @ ..] = costs.as_slice() else { return Vec::new() };
-        let [start_ms, end_ms] = limits_ms(range);
-        let is_adjacent = end_ms == limits_ms(later_range)[0];
-        let has_warm_up = start_ms < self.summary.first_ms && others.iter().all(|cost| *first > WARM_UP_RATIO * cost);
-        let last = self.parts.iter().rposition(|part| part.kind == PartKind::Slice);
-        let unusual = [if is_adjacent { last } else { None }, has_warm_up.then_some(0)].into_iter().flatten();
-        unusual.take(costs.len().saturating_sub(MIN_USUAL_SLICES)).collect()
+        let slices = self.parts.iter().filter(|part| part.is_slice());
+        let slices = slices.map(|part| Slice { cost: part.cost, is_part_of_day: part.kind == PartKind::PartOfDay });
+        self.facts.unusual_slices(&Vec::from_iter(slices), &later.facts)
     }
 
-    /// Returns whether the data begins and ends within the range.
-    pub(super) fn is_within_range(&self) -> bool {
-        let limits = self.range.map(limits_ms);
-        limits.is_some_and(|[start_ms, end_ms]| start_ms < self.summary.first_ms && self.summary.last_ms < end_ms)
-    }
-
-    fn new(side: &MergeRequest, range: TimeRange, labels: SideLabels, quantities: Quantities) -> Parts {
+    fn new(side: &MergeRequest, range: TimeRange, facts: SideFacts, quantities: Quantities) -> Parts {
         let [start_ms, end_ms] = limits_ms(range);
         let summary = quantities.total.summary;
         let query = |from_ms: i64, until_ms: i64| {
@@ -185,25 +124,14 @@ impl Parts {
             Part { query: query(limits[0], limits[1]), cost, kind }
         };
         let mut parts: Vec<Part> = slice_limits(start_ms, end_ms, &summary).windows(2).map(slice).collect();
-        let groups = instances(&quantities);
+        let groups = lasting_instances(&quantities);
         let count = groups.len().min(INSTANCES);
         for group in (0..count).map(|n| groups[n * groups.len() / count]) {
             let mut query = query(start_ms, end_ms);
             query.select.selector.matchers.extend(group.labels.iter().map(|(name, value)| Matcher::equal(name, value)));
             parts.push(Part { query, cost: group.summary.per_instance, kind: PartKind::Instance });
         }
-        let names = groups.iter().flat_map(|group| &group.labels).map(|(_, value)| value.clone()).collect();
-        let instances = if count > 0 { groups.len() as f64 } else { summary.instances };
-        Parts {
-            period: None,
-            range: Some(range),
-            labels,
-            summary,
-            quantities: Some(quantities),
-            names,
-            instances,
-            parts,
-        }
+        Parts { range: Some(range), facts, quantities: Some(quantities), parts }
     }
 }
 
@@ -243,21 +171,6 @@ fn whole_days(summary: &Summary) -> Option<Range<i64>> {
 fn has_whole_cycles(summary: &Summary) -> bool {
     let rest_ms = summary.last_ms.saturating_sub(summary.first_ms).rem_euclid(DAY_MS);
     rest_ms.min(DAY_MS - rest_ms) <= 2 * DAY_MARGIN_MS
-}
-
-/// Returns the groups that are instances, by name. Those that ran only briefly are left out. Returns none if the label
-/// divides the samples of each process instead.
-fn instances(quantities: &Quantities) -> Vec<&QuantitySeries> {
-    let seconds = |group: &QuantitySeries| group.summary.profiled_seconds;
-    let sum: f64 = quantities.groups.iter().map(seconds).sum();
-    let is_long = |group: &&QuantitySeries| seconds(group) * quantities.groups.len() as f64 >= sum / 2.0;
-    let mut groups: Vec<_> =
-        quantities.groups.iter().filter(|group| !group.labels.is_empty()).filter(is_long).collect();
-    if groups.len() < 2 || splits_processes(quantities) {
-        return Vec::new();
-    }
-    groups.sort_by(|a, b| a.labels.cmp(&b.labels));
-    groups
 }
 
 #[cfg(test)]

@@ -8,10 +8,10 @@ use flamestore_model::frame::function_of;
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, LabelSet, Labels, Matcher, TreeQuery, value_of};
 use flamestore_report::lines::UnreadVersion;
+use flamestore_verdict::labels::version_label;
 
 use super::{GIT_REF, MAX_BUILDS, REPOSITORY, ROOT_PATH};
 use crate::confined::containing;
-use crate::regressions::version_label;
 use crate::session::Session;
 
 pub(super) struct ReadPlan {
@@ -50,7 +50,7 @@ pub(super) async fn plan(
     ranked.truncate(MAX_BUILDS);
     let mut chosen = Vec::from_iter(ranked.iter().map(|(set, _)| set.clone()));
     let candidates: Vec<String> = version_labels.iter().filter(|name| *name != GIT_REF).cloned().collect();
-    let label = version_label(&chosen, &candidates).map(|(name, _)| name.to_owned()).unwrap_or_default();
+    let label = version_label(&chosen, &candidates).map(|label| label.name.to_owned()).unwrap_or_default();
     let unread_versions =
         if only_largest && has_function_totals { later_versions(&ranked, &label) } else { Vec::new() };
     chosen.truncate(chosen.len() - unread_versions.len());

@@ -1,11 +1,15 @@
-//! Reads the stacks of a finding on both sides, for the source line and the rule of advice that have most of its change.
+//! Reads the stacks of a finding on both sides, for its source line, its remedy and the owner of its code.
 
 use std::collections::BTreeMap;
 
-use flamestore_detect::{Finding, HistoryScope};
-use flamestore_flamegraph::LibraryTotals;
+use flamestore_compare::Sides;
+use flamestore_detect::{Finding, History, HistoryScope};
+use flamestore_flamegraph::{LibraryTotals, Tree};
+use flamestore_model::frame::OwnCode;
 use flamestore_model::{Fault, TreeQuery};
 use flamestore_report::regressions::SourcePosition;
+use flamestore_verdict::regressions::details::has_most_of_growth;
+use flamestore_verdict::regressions::owner::{Owner, owner_in};
 
 use super::history::StoredHistory;
 use crate::advice::{Remedy, amounts_by_rule, remedy_of};
@@ -24,16 +28,26 @@ impl StoredHistory<'_> {
     pub(super) async fn remedy(&self, found: &Finding) -> Result<Option<Remedy>, Fault> {
         let queries = self.stacks_of([&found.scopes.before, &found.scopes.after], &found.function)?.map(with_origins);
         let mut trees = self.session.read_all(&queries);
-        let old_part = found.old_part();
-        // By rule, its growth as a part of the function's later amount.
-        let mut gains = BTreeMap::<&str, f64>::new();
-        for weight in [-old_part, 1.0] {
+        // The part of the function that the code of each rule has.
+        let mut parts = Sides::<BTreeMap<&str, f64>>::default();
+        for of_side in [&mut parts.before, &mut parts.after] {
             let tree = trees.next_with_origins(&self.subject.service, LibraryTotals::default()).await?;
-            for (rule, amount) in amounts_by_rule(&tree) {
-                *gains.entry(rule).or_default() += weight * amount.total / tree.total().max(1) as f64;
-            }
+            let total = tree.total().max(1) as f64;
+            of_side.extend(amounts_by_rule(&tree).into_iter().map(|(rule, amount)| (rule, amount.total / total)));
         }
-        Ok(remedy_of(|rule| gains.get(rule).is_some_and(|gain| *gain > (1.0 - old_part) / 2.0)))
+        let parts_of = |rule: &str| parts.as_ref().map(|side| side.get(rule).copied());
+        Ok(remedy_of(|rule| match parts_of(rule) {
+            Sides { before: None, after: None } => false,
+            parts => has_most_of_growth(parts.map(Option::unwrap_or_default), found.old_part()),
+        }))
+    }
+
+    pub(super) async fn owner(&self, found: &Finding) -> Result<Owner, Fault> {
+        let own = OwnCode { prefixes: &self.session.limits.own_code, service: &self.subject.service };
+        let mut owner = Owner::default();
+        let find = |tree: Tree| owner = owner_in(&tree.by_function().unwrap_or(tree), found.place(), own);
+        self.trees_with_origins(std::slice::from_ref(&found.scopes.after), find).await?;
+        Ok(owner)
     }
 
     /// Reads the stacks of a function in two scopes for the line of `place`.

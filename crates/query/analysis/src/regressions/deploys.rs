@@ -2,10 +2,11 @@
 
 use flamestore_detect::{HistoryScope, rollouts, usual_length};
 use flamestore_model::Fault;
-use flamestore_model::kubernetes::DIGEST_LABEL;
 use flamestore_report::regressions::DeployMark;
+use flamestore_verdict::labels::group_name;
+use flamestore_verdict::regressions::versions::is_deploy;
 
-use super::history::{StoredHistory, group_name, version_series};
+use super::history::{StoredHistory, version_series};
 
 /// This time before a range shows which versions ran at its start.
 pub(super) const LOOKBACK_MS: i64 = 3_600_000;
@@ -35,19 +36,12 @@ impl StoredHistory<'_> {
         let scope =
             HistoryScope { from_ms: start_ms.div_euclid(step_ms) * step_ms, until_ms, version: None, instance: None };
         let series = self.by_version(&scope, step_ms).await?;
-        // A service that returns after a long pause has been deployed if it had another version before.
         let has_earlier_versions = self.versions > series.len();
         let mut marks = Vec::new();
         for rollout in rollouts(series.iter().map(version_series).collect(), step_ms, until_ms, MAX_DEPLOYS) {
             let Some(own) = series.iter().find(|one| group_name(one) == rollout.version) else { continue };
             let time_ms = own.summary.first_ms.max(rollout.from_ms);
-            let is_deploy = match rollout.previous.as_deref() {
-                None => has_earlier_versions,
-                // An upgrade of the agent adds the digest to pods that already run.
-                Some("") => label != DIGEST_LABEL,
-                Some(_) => true,
-            };
-            if is_deploy && time_ms >= from_ms && !rollout.version.is_empty() {
+            if is_deploy(&rollout, label, has_earlier_versions) && time_ms >= from_ms {
                 marks.push(DeployMark {
                     service: self.subject.service.clone(),
                     container: self.subject.container_name(),

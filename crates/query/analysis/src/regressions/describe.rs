@@ -2,7 +2,7 @@
 
 use flamestore_compare::Sides;
 use flamestore_detect::{Allocator, Evidence, Finding, HistoryScope};
-use flamestore_flamegraph::quantity::{Quantities, QuantityOptions, QuantitySeries};
+use flamestore_flamegraph::quantity::{Quantities, QuantityOptions};
 use flamestore_model::Fault;
 use flamestore_model::frame::RuntimeWork;
 use flamestore_model::measure::Gauge;
@@ -10,9 +10,10 @@ use flamestore_report::regressions::{
     CORES, MeasuredChange, QueryWindow, Regression, RegressionState, RuntimeEffect, Waiting,
 };
 use flamestore_report::wording::{cost_unit, group, id};
+use flamestore_verdict::regressions::details;
+use flamestore_verdict::regressions::owner::Owner;
 
 use super::history::StoredHistory;
-use super::owner::Owner;
 use crate::confined::{Confined, Grown, unless_refused};
 
 impl StoredHistory<'_> {
@@ -81,20 +82,20 @@ impl StoredHistory<'_> {
             ..Regression::default()
         };
         if found.work() == Some(RuntimeWork::GarbageCollection)
-            && let Some(Allocator { function, caller, change }) = self.allocator(found).await?
-            && all.iter().all(|other| (&other.function, &other.version) != (&function, &found.version))
+            && let Some(allocator) = self.allocator(found).await?
+            && details::names_allocator(found, &allocator, all)
         {
+            let Allocator { function, caller, change } = allocator;
             regression = Regression { function, caller, call: None, allocations: Some(change), ..regression };
         }
-        let has_function = !matches!(found.evidence, Evidence::AllFunctions | Evidence::AllRequests);
-        if found.leak().is_none() && found.work().is_none() && has_function {
+        if details::may_be_confined(found) {
             self.confine(found, &mut regression).await?;
         }
         let mut remedy = None;
-        if cost_unit == CORES && has_function {
+        if cost_unit == CORES && details::has_function(found) {
             remedy = unless_refused("remedy", self.remedy(found).await)?;
         }
-        if found.work().is_none() && has_function {
+        if details::has_owner(found) {
             if !found.passes_work_on() {
                 let scopes = [&found.scopes.before, &found.scopes.after];
                 regression.source = self.source(scopes, &found.function, found.place(), found.old_part()).await?;
@@ -108,7 +109,7 @@ impl StoredHistory<'_> {
         Ok(regression)
     }
 
-    /// A slower job needs no more in a second, but takes longer. So the amounts of short runs are compared.
+    /// Returns the size of a finding. That of short runs is the change of their amounts.
     async fn measured(&self, found: &Finding) -> Result<Option<MeasuredChange>, Fault> {
         let Some(of_rates) = found.measured else { return Ok(None) };
         let before = self.amount_of_short_run(&found.scopes.before).await?;
@@ -122,9 +123,7 @@ impl StoredHistory<'_> {
             QuantityOptions { group_by: Vec::from_iter(self.instance_label.clone()), ..QuantityOptions::default() };
         let Quantities { total, groups, .. } = self.quantities(scope, options).await?;
         let runs = if self.instance_label.is_some() { groups } else { vec![total] };
-        let is_short = |run: &QuantitySeries| run.summary.is_short_run;
-        let amount: f64 = runs.iter().map(|run| run.summary.amount).sum();
-        Ok((amount > 0.0 && runs.iter().all(is_short)).then(|| amount / runs.len() as f64))
+        Ok(details::amount_of_short_runs(&runs))
     }
 
     /// Adds the endpoint, the instances and the label value that have a change.
@@ -140,9 +139,7 @@ impl StoredHistory<'_> {
             old_part: found.old_part(),
             other_labels: &self.other_labels,
             has_endpoints: self.has_endpoints,
-            // The search for waiting does not count the affected instances.
-            instance_label: (self.instance_label.as_deref())
-                .filter(|_| found.instances.affected < found.instances.total || found.waiting().is_some()),
+            instance_label: if details::may_spare_instances(found) { self.instance_label.as_deref() } else { None },
             instances: Sides { before: None, after: None },
         };
         Confined { endpoint: regression.endpoint, instances: regression.instance_names, label: regression.label } =

@@ -6,42 +6,41 @@ use std::sync::Arc;
 
 use flamestore_contract::{QuantityQuery, Query};
 use flamestore_detect::{
-    Allocator, Detection, Finding, History, HistoryScope, InstanceSpan, InstanceTimelines, LoadPoint, Method,
-    ValueMeaning, VersionSeries,
+    Allocator, Detection, Finding, History, HistoryScope, InstanceSpan, InstanceTimelines, LoadPoint, ValueMeaning,
+    VersionSeries,
 };
 use flamestore_flamegraph::quantity::{Quantities, QuantityOptions, QuantitySeries};
 use flamestore_flamegraph::{LibraryTotals, Tree, TreeLabels};
 use flamestore_model::kubernetes::{DIGEST_LABEL, TAG_LABEL, WORKLOAD_LABEL};
 use flamestore_model::labels::names;
-use flamestore_model::marks::Mark;
 use flamestore_model::measure::Measure;
-use flamestore_model::senders::{MarkFinder, has_gc_profile, process_id};
+use flamestore_model::senders::has_gc_profile;
 use flamestore_model::short_types::{StoredTypes, TypePart, word_for};
 use flamestore_model::{
-    Fault, LabelQuery, LabelSet, Labels, LabelsWanted, Matcher, ProfileType, Select, Selector, SeriesPoints, TimeRange,
+    Fault, LabelQuery, LabelSet, LabelsWanted, Matcher, ProfileType, Select, Selector, SeriesPoints, TimeRange,
     TreeQuery, TypeWanted, value_of,
 };
-use flamestore_report::regressions::is_lock_time;
 use flamestore_tasks::blocking;
+use flamestore_verdict::labels::{
+    VersionLabel, group_name, has_endpoints, instance_label, labels_of, may_restart, misses_leaks, other_labels,
+    splits_processes, version_label, warms_up_slowly,
+};
+use flamestore_verdict::regressions::digests::{Digests, Images, images_by_version};
+use flamestore_verdict::regressions::{subjects, workloads};
 
-use super::digests::{Digests, Images, images_by_version};
 use super::subjects::is_about_type;
-use super::{RegressionRequest, Subject, workloads};
-use crate::confined::{has_endpoints, other_labels, unless_refused};
-use crate::instances::{instance_label, splits_processes};
+use super::{RegressionRequest, Subject};
+use crate::confined::unless_refused;
 use crate::metadata::BoundsRequest;
 use crate::origins::with_origins;
 use crate::quantities::{finished, quantity_query, without_end};
 use crate::select::CheckedSelect;
 use crate::session::Session;
-use crate::traffic::warms_up_slowly;
 
 /// Maximum number of versions of a timeline. Those that ran last are kept.
 const MAX_VERSIONS: usize = 200;
 /// Maximum number of instances that are read. The largest ones are kept.
 const MAX_INSTANCES: usize = 1_000;
-/// Beside CPU time, a function is listed for its allocations only if it adds this part to them.
-const MIN_FURTHER_CHANGE: f64 = 0.25;
 /// A longer range may start long before the first profile.
 const LONG_RANGE_MS: i64 = 3 * 86_400_000;
 
@@ -107,7 +106,7 @@ impl Session {
         let series = history.select_workload(series);
         history.period = period;
         history.choose_labels(&series, known_label);
-        history.misses_leaks = series.iter().any(misses_leaks);
+        history.misses_leaks = misses_leaks(&series);
         history.warms_up_slowly = warms_up_slowly(&series);
         history.other_labels = other_labels(&series, &self.limits.version_labels);
         history.mixes_workloads = subject.workload.is_none() && workloads::names(&Vec::from_iter(&series)).len() > 1;
@@ -186,7 +185,7 @@ impl Session {
     ) -> StoredHistory<'_> {
         let mut history = StoredHistory { selector, ..self.open_history(subject, Vec::new()) };
         history.choose_labels(series, None);
-        history.misses_leaks = series.iter().any(misses_leaks);
+        history.misses_leaks = misses_leaks(series);
         history
     }
 
@@ -238,7 +237,7 @@ impl StoredHistory<'_> {
     fn choose_labels(&mut self, series: &[LabelSet], known_label: Option<&str>) {
         let mut candidates = self.session.limits.version_labels.clone();
         candidates.sort_by_key(|name| Some(name.as_str()) != known_label);
-        if let Some((label, versions)) = version_label(series, &candidates) {
+        if let Some(VersionLabel { name: label, versions }) = version_label(series, &candidates) {
             self.version_label = Some(label.to_owned());
             if label == DIGEST_LABEL {
                 self.digests = Digests::of(series);
@@ -296,19 +295,8 @@ impl StoredHistory<'_> {
     pub(super) fn measure(&self) -> ValueMeaning {
         let profile_type = &self.subject.profile_type;
         let measure = Measure::of(&profile_type.sample_unit);
-        let method = if profile_type.is_gauge() {
-            Method::Growth
-        } else if is_lock_time(profile_type) {
-            Method::Locks
-        } else if !self.subject.is_further_measure {
-            Method::Shares { min_change: 0.0 }
-        } else if measure.unit_seconds().is_some() {
-            Method::Waiting
-        } else {
-            Method::Shares { min_change: MIN_FURTHER_CHANGE }
-        };
         ValueMeaning {
-            method,
+            method: subjects::method(profile_type, self.subject.is_further_measure),
             unit_seconds: measure.unit_seconds(),
             unit_bytes: measure.unit_bytes(),
             period: self.period,
@@ -484,63 +472,5 @@ pub(super) fn version_series(series: &QuantitySeries) -> VersionSeries {
         points: (series.points.iter())
             .map(|point| LoadPoint { time_ms: point.time_ms, value: point.value, instances: point.instances })
             .collect(),
-    }
-}
-
-fn misses_leaks(series: &LabelSet) -> bool {
-    MarkFinder::default().marks_of(&labels_of(series)).iter().any(|mark| mark == Mark::NEW_LIVE_OBJECTS)
-}
-
-/// Returns whether an instance may be several processes.
-fn may_restart(series: &[LabelSet], instance_label: Option<&str>) -> bool {
-    let mut processes = BTreeMap::new();
-    series.iter().any(|set| {
-        let Some(id) = process_id(&labels_of(set)).map(str::to_owned) else { return true };
-        let instance = instance_label.and_then(|name| value_of(set, name));
-        *processes.entry(instance).or_insert_with(|| id.clone()) != id
-    })
-}
-
-fn labels_of(series: &LabelSet) -> Labels {
-    Labels::from_pairs(series.iter().map(|label| (&*label.name, &*label.value)))
-}
-
-/// Returns the value of the one label of a group. It is empty if the series lack the label.
-pub(super) fn group_name(group: &QuantitySeries) -> &str {
-    group.labels.first().map_or("", |(_, value)| value)
-}
-
-/// Returns the first candidate that has several values, or else the first one that the series have. The number is that
-/// of its values, where absence counts as one.
-pub(crate) fn version_label<'a>(series: &[LabelSet], candidates: &'a [String]) -> Option<(&'a str, usize)> {
-    let ranked = candidates.iter().filter_map(|name| {
-        let values: BTreeSet<Option<&str>> = series.iter().map(|set| value_of(set, name)).collect();
-        let present = values.iter().flatten().count();
-        (present > 0).then_some((present < 2, name.as_str(), values.len()))
-    });
-    ranked.min_by_key(|(is_constant, ..)| *is_constant).map(|(_, name, count)| (name, count))
-}
-
-#[cfg(test)]
-mod tests {
-    use flamestore_model::Label;
-
-    use super::*;
-
-    #[test]
-    fn a_label_that_changes_names_the_version_before_one_that_does_not() {
-        let set = |pairs: &[(&str, &str)]| -> LabelSet {
-            pairs.iter().map(|(name, value)| Label { name: (*name).into(), value: (*value).into() }).collect()
-        };
-        let candidates = ["tag", "version", "commit"].map(str::to_owned);
-        let series = [
-            set(&[("commit", "a"), ("version", "v1")]),
-            set(&[("commit", "b"), ("version", "v1")]),
-            set(&[("pod", "x")]),
-        ];
-        assert_eq!(version_label(&series[..2], &candidates), Some(("commit", 2)));
-        assert_eq!(version_label(&series[..1], &candidates), Some(("version", 1)));
-        assert_eq!(version_label(&series[1..], &candidates), Some(("version", 2)));
-        assert_eq!(version_label(&series[2..], &candidates), None);
     }
 }

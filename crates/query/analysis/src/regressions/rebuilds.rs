@@ -1,15 +1,13 @@
 //! Compares the images of the current version with each other, while another label than the digest names the versions.
 
 use flamestore_detect::{BASELINE_MS, Finding, HistoryScope, LoadChange, Sufficiency};
-use flamestore_flamegraph::quantity::QuantitySeries;
 use flamestore_model::Fault;
-use flamestore_report::regressions::{Regression, RegressionKind, Relation};
+use flamestore_report::regressions::{Regression, RegressionKind};
+use flamestore_verdict::regressions::requests::TrafficRemark;
+use flamestore_verdict::regressions::versions::{ROLLOUT_MS, current, is_rebuilt, repeats_rebuild};
 
-use super::history::{StoredHistory, group_name};
-use super::requests::TrafficRemark;
+use super::history::StoredHistory;
 
-/// Events within this time belong to one rollout, such as the starts of the images for two architectures.
-const ROLLOUT_MS: i64 = 600_000;
 const MAX_STEPS: i64 = 200;
 
 /// The findings of the versions and of the rebuilds.
@@ -36,9 +34,7 @@ impl StoredHistory<'_> {
         let versions = self.by_version(&scope, step_ms).await?;
         let Some(history) = current(&versions).and_then(|version| self.of_images(version)) else { return Ok(None) };
         let images = history.by_version(&scope, step_ms).await?;
-        let starts = images.iter().filter(|one| !group_name(one).is_empty()).map(|one| one.summary.first_ms);
-        let is_rebuilt = starts.clone().min().zip(starts.max()).is_some_and(|(first, last)| last - first > ROLLOUT_MS);
-        Ok(is_rebuilt.then_some(history))
+        Ok(is_rebuilt(&images).then_some(history))
     }
 
     pub(super) async fn regressions(
@@ -55,7 +51,7 @@ impl StoredHistory<'_> {
             traffic.extend(Box::pin(history.apply_requests(&mut of_images, from_ms, until_ms)).await?);
             for found in of_images.regressions.iter().chain(&of_images.notices) {
                 if found.kind() == RegressionKind::Deploy {
-                    detection.regressions.retain(|other| found.is_notice() || !is_step_of(other, found));
+                    detection.regressions.retain(|other| !repeats_rebuild(other, found));
                     match history.describe(found, &of_images.regressions).await {
                         Ok(regression) => described.push(regression),
                         Err(fault) if found.is_notice() => detection.notices_error = Some(fault),
@@ -89,16 +85,4 @@ impl StoredHistory<'_> {
             traffic,
         })
     }
-}
-
-/// Returns the newest of the versions that still run.
-fn current(versions: &[QuantitySeries]) -> Option<&str> {
-    let end_ms = versions.iter().map(|one| one.summary.last_ms).max()?;
-    let running = versions.iter().filter(|one| end_ms - one.summary.last_ms <= ROLLOUT_MS);
-    running.max_by_key(|one| one.summary.first_ms).map(group_name)
-}
-
-/// Within its version, a rebuild looks like a change without a deploy.
-fn is_step_of(found: &Finding, rebuild: &Finding) -> bool {
-    found.kind() == RegressionKind::Change && found.identity().relation(&rebuild.identity()) == Relation::Echo
 }

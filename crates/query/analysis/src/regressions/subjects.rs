@@ -1,26 +1,21 @@
-//! Chooses the services and profile types to examine.
+//! Lists the services and profile types to examine.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use flamestore_model::kubernetes::{CONTAINER_LABELS, NAMESPACE_LABELS, WORKLOAD_LABEL};
 use flamestore_model::labels::names;
-use flamestore_model::meaning::most_useful;
-use flamestore_model::meaning::table::{ALLOCATED_BYTES, BLOCK_TIME, DELAY, GOROUTINES, OFF_CPU_TIME, WALL_TIME};
-use flamestore_model::measure::{Gauge, Measure};
 use flamestore_model::senders::USUAL_DURATION_MS;
 use flamestore_model::short_types::StoredTypes;
 use flamestore_model::{
-    Fault, LabelQuery, LabelSet, LabelsWanted, Matcher, ProfileType, QuantityKind, Select, Selector, SeriesPoints,
-    TypeWanted, requests, value_of,
+    Fault, LabelQuery, LabelSet, LabelsWanted, Matcher, ProfileType, Select, Selector, SeriesPoints, requests, value_of,
 };
-use flamestore_report::regressions::{CheckStatus, ServiceCheck, UnexaminedType, is_lock_time};
+use flamestore_report::regressions::{CheckStatus, ServiceCheck, UnexaminedType};
+use flamestore_verdict::regressions::subjects::{ChosenTypes, choose_types, container_label, usual_types};
+use flamestore_verdict::regressions::workloads;
 use serde::{Deserialize, Serialize};
 
-use super::{RegressionRequest, deploys, workloads};
+use super::{RegressionRequest, deploys};
 use crate::caller::Caller;
-
-/// A service with more workloads is examined as a whole.
-const MAX_WORKLOADS: usize = 50;
 
 /// One profile type of one service.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -101,14 +96,11 @@ impl Caller {
         let mut subjects = Vec::new();
         let mut others = Vec::new();
         for (service, stored) in StoredTypes::of(&series).by_service() {
-            let usual = usual_types(stored);
-            let chosen = if usual.is_empty() && names_type { stored.iter().cloned().collect() } else { usual };
-            let mut further = further_types(stored);
-            further.retain(|one| !chosen.contains(one));
-            for one in stored.iter().filter(|one| !chosen.iter().chain(&further).any(|it| is_same_measure(it, one))) {
+            let ChosenTypes { usual, further, unexamined } = choose_types(stored, names_type);
+            for one in unexamined {
                 others.push(UnexaminedType { service: service.to_owned(), profile_type: one.to_string() });
             }
-            subjects.extend(chosen.into_iter().map(|one| Subject::new(service, one)));
+            subjects.extend(usual.into_iter().map(|one| Subject::new(service, one)));
             let as_further = |one| Subject { is_further_measure: true, ..Subject::new(service, one) };
             subjects.extend(further.into_iter().map(as_further));
         }
@@ -211,23 +203,14 @@ fn lacks_some_workloads(series: &[LabelSet]) -> bool {
     })
 }
 
-/// A single workload is named too, so that its findings keep their ids while a job of the same service comes and goes.
 fn by_workload(subject: Subject, series: &[&LabelSet]) -> Vec<Subject> {
-    let found = workloads::names(series);
-    if found.is_empty() || found.len() > MAX_WORKLOADS {
-        return vec![subject];
-    }
-    found.into_iter().map(|name| Subject { workload: Some(name.to_owned()), ..subject.clone() }).collect()
+    let Some(names) = workloads::to_examine(series) else { return vec![subject] };
+    names.into_iter().map(|name| Subject { workload: Some(name.to_owned()), ..subject.clone() }).collect()
 }
 
-/// Returns the containers of a service if it has several. Without a namespace they may be those of Docker, where each replica
-/// has a name of its own.
+/// Returns the containers of a service if it has several.
 fn containers(series: &[&LabelSet]) -> Vec<Container> {
-    let is_of_pod = |set: &&&LabelSet| NAMESPACE_LABELS.iter().any(|name| value_of(set, name).is_some());
-    let in_pods =
-        |label: &str| BTreeSet::from_iter(series.iter().filter(is_of_pod).filter_map(|set| value_of(set, label))).len();
-    let best = CONTAINER_LABELS.into_iter().find(|label| in_pods(label) > 0);
-    let Some(label) = best.filter(|label| in_pods(label) > 1) else { return Vec::new() };
+    let Some(label) = container_label(series) else { return Vec::new() };
     let names: BTreeSet<&str> = series.iter().map(|set| value_of(set, label).unwrap_or_default()).collect();
     names.into_iter().map(|name| Container { label: label.to_owned(), name: name.to_owned() }).collect()
 }
@@ -235,72 +218,4 @@ fn containers(series: &[&LabelSet]) -> Vec<Container> {
 /// Whether a condition selects profile types.
 pub(super) fn is_about_type(matcher: &Matcher) -> bool {
     [names::PROFILE_TYPE, names::PROFILE_NAME].contains(&matcher.name.as_str())
-}
-
-/// Returns at most one type for CPU and one for memory in use, and those of locks.
-fn usual_types(stored: &BTreeSet<ProfileType>) -> Vec<ProfileType> {
-    let cpu = TypeWanted::Unsaid.by_profiler(stored).into_iter().flatten().next();
-    let memory =
-        most_useful(stored.iter().filter(|one| matches!(Gauge::of_type(one), Gauge::Level(Measure::Bytes(_)))));
-    let locks = stored.iter().filter(|one| is_lock_time(one));
-    cpu.into_iter().chain(memory.cloned()).chain(locks.cloned()).collect()
-}
-
-/// Returns one type for each other measure. Counts of events would repeat the findings of their times and sizes.
-fn further_types(stored: &BTreeSet<ProfileType>) -> Vec<ProfileType> {
-    let meanings = [&WALL_TIME, &OFF_CPU_TIME, &BLOCK_TIME, &DELAY, &ALLOCATED_BYTES, &GOROUTINES];
-    let of_meanings =
-        meanings.into_iter().filter_map(|meaning| most_useful(stored.iter().filter(|one| meaning.includes(one))));
-    let threads = stored.iter().find(|one| ["thread", "threads"].contains(&one.sample_type.as_str()));
-    of_meanings.chain(threads).cloned().collect()
-}
-
-/// The types of one profile that are both rates or both gauges differ only in their unit, as bytes and objects do. A further
-/// part is examined with its first one.
-fn is_same_measure(a: &ProfileType, b: &ProfileType) -> bool {
-    let is_of_profile = a.name == b.name || a.further_part().is_some_and(|further| further.name == b.name);
-    is_of_profile && QuantityKind::of(a) == QuantityKind::of(b)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn each_further_measure_has_one_type() {
-        let further = [
-            "wall:wall:nanoseconds:wall:nanoseconds",
-            "block:delay:nanoseconds:contentions:count",
-            "memory:alloc_space:bytes:space:bytes",
-            "goroutines:goroutine:count:goroutine:count",
-        ];
-        let counts = ["block:contentions:count:contentions:count", "memory:alloc_objects:count:space:bytes"];
-        let stored = further.iter().chain(&counts).map(|id| ProfileType::parse(id).unwrap()).collect();
-        assert_eq!(Vec::from_iter(further_types(&stored).iter().map(ToString::to_string)), further);
-    }
-
-    #[test]
-    fn one_type_is_chosen_for_cpu_and_one_for_memory_in_use() {
-        let cpu = "process_cpu:cpu:nanoseconds:cpu:nanoseconds";
-        let samples = "process_cpu:samples:count:cpu:nanoseconds";
-        let wall = "wall:wall:nanoseconds:wall:nanoseconds";
-        let wall_cpu = "wall:cpu:nanoseconds:wall:nanoseconds";
-        let in_use = "memory:inuse_space:bytes:space:bytes";
-        let objects = "memory:inuse_objects:count:space:bytes";
-        let allocated = "memory:alloc_space:bytes:space:bytes";
-        let off_cpu = "off_cpu:cpu:nanoseconds:cpu:nanoseconds";
-        let mutex = "mutex:delay:nanoseconds:contentions:count";
-        let parked = "block:delay:nanoseconds:block:count";
-        for (stored, chosen) in [
-            (vec![cpu, mutex, parked, "block:delay:nanoseconds:contentions:count"], vec![cpu, parked, mutex]),
-            (vec![allocated, objects, in_use, samples, cpu, wall, wall_cpu], vec![cpu, in_use]),
-            (vec![wall, wall_cpu], vec![wall_cpu]),
-            (vec![samples, wall], vec![samples]),
-            (vec![wall, "wall:samples:count:wall:nanoseconds"], vec![wall]),
-            (vec![allocated, objects, off_cpu], vec![]),
-        ] {
-            let stored = stored.iter().map(|id| ProfileType::parse(id).unwrap()).collect();
-            assert_eq!(usual_types(&stored).iter().map(ToString::to_string).collect::<Vec<_>>(), chosen);
-        }
-    }
 }

@@ -1,24 +1,31 @@
 //! Finds the steps in which the counts of requests are wrong, as after a counter has fallen once, or while their store lags.
 //!
-//! The cost of a request is then far from that of the other steps. Such a step stays if the cost has followed the counts, as at
-//! night, or has moved further than they, as in a warm-up or in a job.
+//! A step is wrong if all of this holds, for the service or for one of its larger endpoints:
+//!
+//! 1. Its requests are far from the usual ones, and have moved further than its cost. In a warm-up or a job, the cost moves further.
+//! 2. The cost of a request is far from the usual one.
+//! 3. The cost has not followed the requests. At night, or in a real peak, it does.
+//!
+//! *Usual* is the median of the steps that have requests and a cost.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use flamestore_flamegraph::quantity::{Quantities, QuantityPoint, QuantitySeries};
 
-/// Fewer steps have no usual value.
+/// Of two steps that differ, neither is the usual one.
 const MIN_STEPS: usize = 3;
 /// The counts and the cost of a request must both be this factor from their medians. A store that lacks one of three nodes gives 1.5.
 const MIN_FACTOR: f64 = 1.4;
-/// The cost of a request must also be this many median deviations from its median.
+/// The cost of a request must also be this many median deviations from its median. So an endpoint whose requests always differ
+/// in their cost has no wrong steps.
 const MIN_DEVIATIONS: f64 = 6.0;
-/// The counts must also be this many standard deviations of a Poisson process from their median.
+/// The counts must also be this many standard deviations of a Poisson process from their median. Twelve requests in a minute
+/// instead of three are chance.
 const MIN_SIGMAS: f64 = 5.0;
 /// The cost has followed the counts if it has this part of their change. Work beside the requests keeps it below 1.
 /// Counts that are twice too high never reach it, however high the real peak is.
 const MIN_FOLLOWED: f64 = 0.5;
-/// An endpoint with a smaller part of the cost has too few samples in a step to be judged alone.
+/// An endpoint with a smaller part of the cost, such as 1 %, has too few samples in a step to be judged alone.
 const MIN_COST_SHARE: f64 = 0.02;
 
 /// Rates in a second.
@@ -28,6 +35,16 @@ struct Step {
     cost: f64,
     /// The time with counts.
     seconds: f64,
+}
+
+/// The medians of some steps.
+struct Usual {
+    requests: f64,
+    cost: f64,
+    /// Of [`Step::log_of_requests_per_cost`].
+    log_of_requests_per_cost: f64,
+    /// A step may differ from that by so much.
+    max_deviation: f64,
 }
 
 /// By their start.
@@ -68,26 +85,55 @@ fn outliers_of_service(mut total: Steps, endpoints: &[Steps]) -> BTreeSet<i64> {
 }
 
 fn outliers(steps: &Steps) -> Vec<i64> {
-    let busy = || steps.iter().filter(|(_, step)| step.requests > 0.0 && step.cost > 0.0);
-    if busy().count() < MIN_STEPS {
-        return Vec::new();
+    let Some(usual) = Usual::of(steps) else { return Vec::new() };
+    steps.iter().filter(|(_, step)| step.is_wrong(&usual)).map(|(time_ms, _)| *time_ms).collect()
+}
+
+impl Usual {
+    fn of(steps: &Steps) -> Option<Usual> {
+        let busy = Vec::from_iter(steps.values().filter(|step| step.requests > 0.0 && step.cost > 0.0));
+        if busy.len() < MIN_STEPS {
+            return None;
+        }
+        let log_of_requests_per_cost = median(busy.iter().map(|step| step.log_of_requests_per_cost()));
+        let deviations = busy.iter().map(|step| (step.log_of_requests_per_cost() - log_of_requests_per_cost).abs());
+        Some(Usual {
+            requests: median(busy.iter().map(|step| step.requests)),
+            cost: median(busy.iter().map(|step| step.cost)),
+            log_of_requests_per_cost,
+            max_deviation: MIN_FACTOR.ln().max(MIN_DEVIATIONS * median(deviations)),
+        })
     }
-    let median_of = |value: &dyn Fn(&Step) -> f64| median(busy().map(|(_, step)| value(step)));
-    let per_cost = |step: &Step| (step.requests / step.cost).ln();
-    let usual_requests = median_of(&|step| step.requests);
-    let usual_cost = median_of(&|step| step.cost);
-    let usual_per_cost = median_of(&per_cost);
-    let deviation = |step: &Step| (per_cost(step) - usual_per_cost).abs();
-    let max_deviation = MIN_FACTOR.ln().max(MIN_DEVIATIONS * median_of(&deviation));
-    let is_wrong = |step: &Step| {
-        let of_requests = step.requests / usual_requests;
-        let of_cost = step.cost / usual_cost;
-        let sigma = (step.requests.max(usual_requests) / step.seconds).sqrt();
-        let has_moved = of_requests.ln().abs() > MIN_FACTOR.ln().max(of_cost.ln().abs())
-            && (step.requests - usual_requests).abs() > MIN_SIGMAS * sigma;
-        has_moved && deviation(step) > max_deviation && (of_cost - 1.0) / (of_requests - 1.0) < MIN_FOLLOWED
-    };
-    steps.iter().filter(|(_, step)| step.cost > 0.0 && is_wrong(step)).map(|(time_ms, _)| *time_ms).collect()
+}
+
+impl Step {
+    fn is_wrong(&self, usual: &Usual) -> bool {
+        self.cost > 0.0
+            && self.has_unusual_requests(usual)
+            && self.has_unusual_cost_of_each(usual)
+            && self.followed_part(usual) < MIN_FOLLOWED
+    }
+
+    fn has_unusual_requests(&self, usual: &Usual) -> bool {
+        let change_of_requests = (self.requests / usual.requests).ln().abs();
+        let change_of_cost = (self.cost / usual.cost).ln().abs();
+        let sigma = (self.requests.max(usual.requests) / self.seconds).sqrt();
+        change_of_requests > MIN_FACTOR.ln().max(change_of_cost)
+            && (self.requests - usual.requests).abs() > MIN_SIGMAS * sigma
+    }
+
+    fn has_unusual_cost_of_each(&self, usual: &Usual) -> bool {
+        (self.log_of_requests_per_cost() - usual.log_of_requests_per_cost).abs() > usual.max_deviation
+    }
+
+    /// Returns the change of the cost as a part of the change of the requests.
+    fn followed_part(&self, usual: &Usual) -> f64 {
+        (self.cost / usual.cost - 1.0) / (self.requests / usual.requests - 1.0)
+    }
+
+    fn log_of_requests_per_cost(&self) -> f64 {
+        (self.requests / self.cost).ln()
+    }
 }
 
 /// Takes the lower of two middle values, because a spike does more harm than a dip.
@@ -99,7 +145,10 @@ fn median(values: impl Iterator<Item = f64>) -> f64 {
 
 #[cfg(test)]
 mod tests {
+    use flamestore_flamegraph::quantity::Summary;
+
     use super::*;
+    use crate::labels::tests::{group, quantities};
 
     /// Twenty minutes with a little noise. The first `count` of them have some factors on their requests and their cost.
     fn minutes(rate: f64, count: i64, of_requests: f64, of_cost: f64) -> Steps {
@@ -134,6 +183,16 @@ mod tests {
     }
 
     #[test]
+    fn steps_without_a_usual_value_are_not_wrong() {
+        let steps = |rates: &[f64]| -> Steps {
+            (0..).zip(rates.iter().map(|rate| Step { requests: *rate, cost: 1.0, seconds: 60.0 })).collect()
+        };
+        assert!(outliers(&steps(&[100.0, 300.0])).is_empty());
+        assert_eq!(outliers(&steps(&[100.0, 300.0, 100.0])), [1]);
+        assert!(outliers(&steps(&[100.0, 300.0, 70.0, 140.0, 50.0])).is_empty());
+    }
+
+    #[test]
     fn an_endpoint_without_a_point_has_no_requests() {
         let series = |minutes: std::ops::Range<i64>| {
             let point = |time_ms| QuantityPoint {
@@ -148,6 +207,20 @@ mod tests {
         };
         // The first two minutes have no counts at all, so no rate includes them.
         assert_eq!(outliers(&steps_of(&series(2..20), &series(5..20), &series(0..20))), [2, 3, 4]);
+
+        let wrong_with_share = |share| {
+            let labelled = group("span_name", "search", Summary { share, ..Summary::default() });
+            let with_endpoint = |minutes| Quantities {
+                total: series(0..20),
+                ..quantities(
+                    Summary::default(),
+                    vec![QuantitySeries { points: series(minutes).points, ..labelled.clone() }],
+                )
+            };
+            wrong_steps(&with_endpoint(5..20), &with_endpoint(0..20)).len()
+        };
+        assert_eq!(wrong_with_share(0.1), 5);
+        assert_eq!(wrong_with_share(0.01), 0, "a small endpoint is not judged alone");
     }
 
     #[test]

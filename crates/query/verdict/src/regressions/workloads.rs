@@ -1,18 +1,32 @@
-//! Tells apart the workloads that share the name of a service.
+//! Tells apart the workloads that share the name of a service, such as an application and its database.
+//!
+//! Each is examined alone. But the deployments `cart`, `cart-canary` and `cart-v2` run versions of one program, and must be
+//! compared with each other, so they are one workload. Series from before the label of the workload was added belong to it if
+//! the name of their pod does.
 
 use std::collections::BTreeSet;
 
-use flamestore_model::kubernetes::{NAMESPACE_LABELS, WORKLOAD_LABEL};
+use flamestore_model::kubernetes::WORKLOAD_LABEL;
 use flamestore_model::{LabelSet, MatchOp, Matcher, value_of};
 
-pub(super) const POD_LABEL: &str = "pod";
+use super::subjects::has_namespace;
+
+pub const POD_LABEL: &str = "pod";
+/// A service with more workloads, such as one for each customer, is examined as a whole.
+const MAX_WORKLOADS: usize = 50;
 /// Deployments whose names differ only in these last words, or in last numbers, run versions of one program.
 const TRACKS: [&str; 7] = ["canary", "stable", "primary", "baseline", "preview", "blue", "green"];
 /// Kubernetes adds this to the name of a workload to name a pod. Its random words have no vowels.
 const POD_SUFFIX: &str = "(-[b-df-hj-np-tv-z0-9]{6,10})?-([b-df-hj-np-tv-z0-9]{5}|[0-9]+)";
 
+/// Returns the workloads that are examined one by one, or `None` for the whole service. A single workload is named too, so that
+/// its findings keep their ids while a job of the same service comes and goes.
+pub fn to_examine<'a>(series: &[&'a LabelSet]) -> Option<BTreeSet<&'a str>> {
+    Some(names(series)).filter(|names| (1..=MAX_WORKLOADS).contains(&names.len()))
+}
+
 /// Returns the workload to which a value of the label belongs: `cart` for `cart-canary` and `cart-v2`.
-pub(super) fn name_of(mut value: &str) -> &str {
+pub fn name_of(mut value: &str) -> &str {
     while let Some((start, word)) = value.rsplit_once('-')
         && !start.is_empty()
         && (TRACKS.contains(&word) || word.trim_start_matches('v').parse::<u64>().is_ok() || is_generated(word))
@@ -31,10 +45,10 @@ fn is_generated(word: &str) -> bool {
 }
 
 /// Returns the workloads of a service, or none outside Kubernetes. The empty name stands for the series that belong to none.
-pub(super) fn names<'a>(series: &[&'a LabelSet]) -> BTreeSet<&'a str> {
+pub fn names<'a>(series: &[&'a LabelSet]) -> BTreeSet<&'a str> {
     let (labelled, others): (Vec<&LabelSet>, Vec<&LabelSet>) =
         series.iter().copied().partition(|set| !label_of(set).is_empty());
-    if !labelled.iter().any(|set| NAMESPACE_LABELS.iter().any(|name| value_of(set, name).is_some())) {
+    if !labelled.iter().any(|set| has_namespace(set)) {
         return BTreeSet::new();
     }
     let values: BTreeSet<&str> = labelled.into_iter().map(label_of).collect();
@@ -46,13 +60,13 @@ pub(super) fn names<'a>(series: &[&'a LabelSet]) -> BTreeSet<&'a str> {
 }
 
 /// Selects at least the series that [`conditions`] needs.
-pub(super) fn candidates(name: &str) -> Option<Matcher> {
+pub fn candidates(name: &str) -> Option<Matcher> {
     let escaped = Matcher::any_of(WORKLOAD_LABEL, [name]).ok()?.value;
     Matcher::new(WORKLOAD_LABEL, MatchOp::Regex, format!("{escaped}(-.*)?|")).ok()
 }
 
 /// Returns the conditions that select a workload among some series.
-pub(super) fn conditions(name: &str, series: &[LabelSet]) -> Vec<Matcher> {
+pub fn conditions(name: &str, series: &[LabelSet]) -> Vec<Matcher> {
     let values: BTreeSet<&str> = series.iter().map(label_of).filter(|value| name_of(value) == name).collect();
     if let Some(conditions) = with_unlabelled_pods(&values, series) {
         return conditions;
@@ -79,6 +93,7 @@ fn with_unlabelled_pods(values: &BTreeSet<&str>, series: &[LabelSet]) -> Option<
     Some(vec![Matcher::any_of(WORKLOAD_LABEL, values.iter().copied().chain([""])).ok()?, pods])
 }
 
+/// Returns a condition on the names of the pods of some deployments.
 fn pods_of(values: &BTreeSet<&str>) -> Option<Matcher> {
     let escaped = Matcher::any_of(POD_LABEL, values.iter().copied()).ok()?.value;
     Matcher::new(POD_LABEL, MatchOp::Regex, format!("({escaped}){POD_SUFFIX}")).ok()
@@ -88,7 +103,8 @@ fn label_of(set: &LabelSet) -> &str {
     value_of(set, WORKLOAD_LABEL).unwrap_or_default()
 }
 
-pub(super) fn holds(condition: &Matcher, set: &LabelSet) -> bool {
+/// Returns whether a series meets a condition.
+pub fn holds(condition: &Matcher, set: &LabelSet) -> bool {
     condition.matches_value(value_of(set, &condition.name).unwrap_or_default())
 }
 
@@ -127,6 +143,14 @@ mod tests {
         assert_eq!(names(&all[..5]), BTreeSet::from(["cart", "cart-db"]));
         assert_eq!(names(&all), BTreeSet::from(["", "cart", "cart-db"]));
         assert!(names(&all[3..]).is_empty());
+    }
+
+    #[test]
+    fn very_many_workloads_are_examined_together() {
+        let series = Vec::from_iter((0..51).map(|customer| pod("a", &format!("customer{customer}"))));
+        let all = Vec::from_iter(&series);
+        assert_eq!(to_examine(&all[..50]).map(|names| names.len()), Some(50));
+        assert_eq!(to_examine(&all), None);
     }
 
     #[test]

@@ -1,41 +1,27 @@
-//! Finds whose code a finding names: that of the service, or else that of a library.
+//! Tells whose code a finding names: that of the service, or else that of a library.
+//!
+//! The largest node of the function decides. The runtime and the standard library work for the nearest other code above them. So
+//! in `run;sentry_sdk.send;gzip.compress`, the time of `compress` belongs to `sentry_sdk`.
 
-use flamestore_detect::{Finding, History};
 use flamestore_flamegraph::{FrameOrigin, Tree};
-use flamestore_model::Fault;
 use flamestore_model::frame::{CodeKind, OwnCode, is_profiler};
 use flamestore_report::regressions::PROFILING;
 
-use super::history::StoredHistory;
-
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(super) struct Owner {
+pub struct Owner {
     /// Set unless it is own code.
-    pub(super) library: Option<String>,
+    pub library: Option<String>,
     /// Only the names and sizes of packages make it own code.
-    pub(super) is_inferred: bool,
+    pub is_inferred: bool,
 }
 
-impl StoredHistory<'_> {
-    pub(super) async fn owner(&self, found: &Finding) -> Result<Owner, Fault> {
-        let own = OwnCode { prefixes: &self.session.limits.own_code, service: &self.subject.service };
-        let mut owner = Owner::default();
-        let find = |tree: Tree| owner = owner_in(&tree.by_function().unwrap_or(tree), found.place(), own);
-        self.trees_with_origins(std::slice::from_ref(&found.scopes.after), find).await?;
-        Ok(owner)
-    }
-}
-
-/// The largest node of a function decides. A function of the standard library works for the nearest library above it.
-fn owner_in(tree: &Tree, function: &str, own: OwnCode<'_>) -> Owner {
+/// `tree` must have origins.
+pub fn owner_in(tree: &Tree, function: &str, own: OwnCode<'_>) -> Owner {
     let nodes = (0..).zip(tree.totals()).skip(1).filter(|(node, _)| tree.name_of(*node) == function);
     let largest = nodes.max_by_key(|(_, total)| *total).map(|(node, _)| node);
     let stack = std::iter::successors(largest, |node| Some(tree.parents()[*node as usize]));
-    let is_built_in = |origin: &&FrameOrigin| {
-        matches!(origin.kind, CodeKind::Runtime | CodeKind::StandardLibrary) && !is_profiler(&origin.library)
-    };
     let mut origins = stack.take_while(|node| *node != 0).filter_map(|node| tree.origin(node));
-    let Some(FrameOrigin { kind, library, file }) = origins.find(|origin| !is_built_in(origin)) else {
+    let Some(FrameOrigin { kind, library, file }) = origins.find(|origin| !works_for_its_caller(origin)) else {
         return Owner::default();
     };
     match kind {
@@ -44,6 +30,11 @@ fn owner_in(tree: &Tree, function: &str, own: OwnCode<'_>) -> Owner {
         CodeKind::Dependency => Owner { library: Some(library.clone()), is_inferred: false },
         _ => Owner::default(),
     }
+}
+
+/// A profiler in the standard library, such as Go's, works for nobody.
+fn works_for_its_caller(origin: &FrameOrigin) -> bool {
+    matches!(origin.kind, CodeKind::Runtime | CodeKind::StandardLibrary) && !is_profiler(&origin.library)
 }
 
 #[cfg(test)]

@@ -1,4 +1,7 @@
-//! The digests of images as versions. The label can appear while a pod runs, which is no deploy.
+//! Treats the digests of images as versions, so that a new image with an old tag is a deploy.
+//!
+//! An upgrade of the agent can add the label of the digest to pods that already run. That is no deploy. So the series without the
+//! label and those with the digests of such pods are one version, the *initial* one.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,28 +9,28 @@ use flamestore_flamegraph::quantity::QuantitySeries;
 use flamestore_model::kubernetes::{DIGEST_LABEL, TAG_LABEL};
 use flamestore_model::{LabelSet, Matcher, value_of};
 
-use super::history::group_name;
 use super::workloads::POD_LABEL;
+use crate::labels::group_name;
 
-/// It is empty if another label names the versions.
+/// The digests of some series. The default is for series whose versions another label names.
 #[derive(Clone, Default)]
-pub(super) struct Digests {
+pub struct Digests {
     /// The tag that the images share.
-    pub(super) tag: Option<String>,
-    /// The digests of the pods that also ran without the label. Together with that time, they are one version, which is named
-    /// after the first.
-    pub(super) initial: BTreeSet<String>,
+    pub tag: Option<String>,
+    /// The digests of the pods that also ran without the label. The first one names the initial version.
+    pub initial: BTreeSet<String>,
 }
 
 /// The images of one version.
 #[derive(Clone)]
-pub(super) struct Images {
-    pub(super) digests: Digests,
-    pub(super) count: usize,
+pub struct Images {
+    pub digests: Digests,
+    /// The number of versions among them.
+    pub count: usize,
 }
 
 /// Returns the images of each value of a version label that has several.
-pub(super) fn images_by_version(series: &[LabelSet], label: &str) -> BTreeMap<String, Images> {
+pub fn images_by_version(series: &[LabelSet], label: &str) -> BTreeMap<String, Images> {
     let mut by_version: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
     for (version, digest) in series.iter().filter_map(|set| value_of(set, label).zip(value_of(set, DIGEST_LABEL))) {
         by_version.entry(version).or_default().insert(digest);
@@ -43,7 +46,7 @@ pub(super) fn images_by_version(series: &[LabelSet], label: &str) -> BTreeMap<St
 }
 
 impl Digests {
-    pub(super) fn of(series: &[LabelSet]) -> Self {
+    pub fn of(series: &[LabelSet]) -> Self {
         let mut by_pod: BTreeMap<&str, BTreeSet<Option<&str>>> = BTreeMap::new();
         for set in series {
             if let Some(pod) = value_of(set, POD_LABEL) {
@@ -59,7 +62,7 @@ impl Digests {
     }
 
     /// Extends a condition that selects the initial version to all its series.
-    pub(super) fn widen(&self, condition: Matcher) -> Matcher {
+    pub fn widen(&self, condition: Matcher) -> Matcher {
         if condition.name != DIGEST_LABEL || !self.initial.contains(&condition.value) {
             return condition;
         }
@@ -67,7 +70,7 @@ impl Digests {
     }
 
     /// Adds up the points and joins the times of the groups of the initial version.
-    pub(super) fn join(&self, mut groups: Vec<QuantitySeries>) -> Vec<QuantitySeries> {
+    pub fn join(&self, mut groups: Vec<QuantitySeries>) -> Vec<QuantitySeries> {
         let Some(name) = self.initial.first() else { return groups };
         let mut parts: Vec<QuantitySeries> = groups
             .extract_if(.., |group| group_name(group).is_empty() || self.initial.contains(group_name(group)))
@@ -75,19 +78,23 @@ impl Digests {
         let Some(mut joined) = parts.pop() else { return groups };
         joined.labels = vec![(DIGEST_LABEL.to_owned(), name.clone())];
         for part in parts {
-            joined.summary.first_ms = joined.summary.first_ms.min(part.summary.first_ms);
-            joined.summary.last_ms = joined.summary.last_ms.max(part.summary.last_ms);
-            for point in part.points {
-                match joined.points.binary_search_by_key(&point.time_ms, |known| known.time_ms) {
-                    Ok(index) => {
-                        joined.points[index].value += point.value;
-                        joined.points[index].instances += point.instances;
-                    }
-                    Err(index) => joined.points.insert(index, point),
-                }
-            }
+            add_to(&mut joined, part);
         }
         groups.push(joined);
         groups
+    }
+}
+
+fn add_to(sum: &mut QuantitySeries, part: QuantitySeries) {
+    sum.summary.first_ms = sum.summary.first_ms.min(part.summary.first_ms);
+    sum.summary.last_ms = sum.summary.last_ms.max(part.summary.last_ms);
+    for point in part.points {
+        match sum.points.binary_search_by_key(&point.time_ms, |known| known.time_ms) {
+            Ok(index) => {
+                sum.points[index].value += point.value;
+                sum.points[index].instances += point.instances;
+            }
+            Err(index) => sum.points.insert(index, point),
+        }
     }
 }

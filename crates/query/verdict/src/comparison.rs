@@ -1,0 +1,290 @@
+//! Makes the report of a comparison from the stacks of both sides and the facts about them.
+//!
+//! The crate `compare` names the causes, but knows neither labels nor times. So this module first tells it how the sides relate:
+//!
+//! | the sides are | if | and then |
+//! |---|---|---|
+//! | concurrent, as with a canary | they share much of their time | the total of the service has no change |
+//! | runs that end | [`runs`] says so | their amounts are compared, and not their rates |
+//! | a service at two times | otherwise | each total is measured outside of a [`rollout`] |
+//!
+//! After [`report`], the caller reads the endpoints of the causes, and [`requests`] corrects the report with them.
+
+pub mod benchmarks;
+pub mod requests;
+pub mod rollout;
+pub mod runs;
+pub mod side;
+
+use flamestore_compare::{Comparer, Comparison, Setting, Side, Sides};
+use flamestore_detect::MAX_WARM_UP_MS;
+use flamestore_model::meaning::is_waiting;
+use flamestore_model::measure::{Measure, is_estimate};
+use flamestore_model::time::HOUR_MS;
+use flamestore_model::{ProfileType, QuantityKind};
+use flamestore_report::{Report, Row, RowKind, SideSummary, Warning};
+
+use crate::traffic::Traffic;
+use benchmarks::Benchmark;
+use rollout::Total;
+use side::SideFacts;
+
+/// A side with less coverage is incomplete. One whose range ends now, and that lacks only its newest seconds, is not.
+const MIN_COVERAGE: f64 = 0.9;
+/// The sums of two sides mislead if the ratio of their profiled times is larger, as with 60 and 50 minutes.
+const MAX_PROFILED_RATIO: f64 = 1.05;
+/// Sides are concurrent if they share this part of the shorter one's time. A canary does, and two versions that overlap only in
+/// their rollout do not.
+const MIN_CONCURRENT: f64 = 0.5;
+/// Sides have the same variation over time if they share this part of the longer one's time. A canary that ran for ten minutes of
+/// an hour does not.
+const MIN_SAME_TIME: f64 = 0.8;
+
+/// The stacks of both sides.
+pub struct Stacks {
+    pub comparer: Comparer,
+    pub sums: Sides<f64>,
+    /// The tool whose frames they have.
+    pub benchmark: Option<Benchmark>,
+}
+
+/// What the stacks of a comparison do not show.
+#[derive(Clone, Copy)]
+pub struct Facts<'a> {
+    pub profile_type: &'a ProfileType,
+    pub sides: Sides<&'a SideFacts>,
+    pub has_one_selector: bool,
+    /// Set for a side whose total a rollout has diluted.
+    pub outside_rollouts: Sides<Option<Total>>,
+    /// Set if counts of requests cover both sides.
+    pub traffic: Option<Sides<&'a Traffic>>,
+}
+
+/// The rows that a report lists.
+#[derive(Clone, Copy)]
+pub struct RowsWanted<'a> {
+    pub search: Option<&'a dyn Fn(&str) -> bool>,
+    pub limit: usize,
+}
+
+pub struct Explained {
+    pub report: Report,
+    /// All causes, whatever rows the report lists. They are empty without counts of requests, which alone need them.
+    pub causes: Vec<Row>,
+}
+
+/// Names the causes of the difference, and adds the figures and the warnings of both sides.
+pub fn report(stacks: Stacks, facts: Facts<'_>, wanted: RowsWanted<'_>) -> Explained {
+    let Stacks { comparer, sums, benchmark } = stacks;
+    let profiled = Sides::from_fn(|side| profiled(sums[side], facts.sides[side].summary.per_instance));
+    let comparison = comparer.finish(facts.setting(profiled, benchmark));
+
+    let (mut rows, matched) = comparison.rows(wanted.search, wanted.limit);
+    if let Some(hours) = facts.hours_of_growth() {
+        add_growth_per_hour(&mut rows, hours);
+    }
+    let concurrent = facts.are_concurrent();
+    let summaries = Sides::from_fn(|side| facts.summary(side, &comparison, profiled[side]));
+    let totals = if comparison.is_of_runs { sums } else { summaries.map(|side| side.value) };
+    let is_of_uncounted_runs = comparison.is_of_runs && facts.traffic.is_none();
+    let kinds = facts.sides.map(|side| side.labels.run);
+    let advice = if is_of_uncounted_runs { benchmarks::advice(benchmark, kinds, sums.ratio()) } else { None };
+    let report = Report {
+        profile_type: facts.profile_type.to_string(),
+        unit: facts.profile_type.sample_unit.clone(),
+        quantity: QuantityKind::of(facts.profile_type),
+        left: summaries.before,
+        right: summaries.after,
+        requests: None,
+        change: comparison.change,
+        total_change: (comparison.change.is_some() && !concurrent).then_some(totals.ratio() - 1.0),
+        noise: comparison.noise,
+        common: comparison.common,
+        concurrent,
+        verdict: comparison.verdict(),
+        warnings: warnings(&comparison, facts.sides, profiled),
+        functions: comparison.functions(),
+        matched,
+        rows,
+        breakdown: comparison.breakdown(wanted.limit),
+        benchmark_advice: advice.map(str::to_owned),
+        iterations: Vec::new(),
+        doubts: Vec::new(),
+        conditions: Vec::new(),
+        answer: Default::default(),
+        swapped: false,
+        graph: None,
+    };
+    let causes = if facts.traffic.is_some() { comparison.causes() } else { Vec::new() };
+    Explained { report, causes }
+}
+
+/// Returns the divisor that turns the sum of some profiles into the cost of an instance. For a rate, it is their time.
+pub fn profiled(sum: f64, cost: f64) -> f64 {
+    if cost > 0.0 { sum / cost } else { 0.0 }
+}
+
+impl Facts<'_> {
+    fn setting(self, profiled: Sides<f64>, benchmark: Option<Benchmark>) -> Setting {
+        let Sides { before, after } = self.sides;
+        let measure = Measure::of(&self.profile_type.sample_unit);
+        let lacks_instance_labels = before.labels.instance.is_none() && after.labels.instance.is_none();
+        Setting {
+            profiled: [profiled.before, profiled.after],
+            instances: [before.instances, after.instances],
+            same_instances: before.has_instances_of(after) || (self.are_same_processes() && lacks_instance_labels),
+            same_time: self.have_same_time(),
+            unit_seconds: measure.unit_seconds(),
+            unit_bytes: measure.unit_bytes(),
+            periods: [before.period, after.period],
+            has_throttled_samples: self.profile_type.sample_type == "alloc_sample_bytes",
+            is_waiting: is_waiting(self.profile_type),
+            may_warm_up: after.length_ms() < MAX_WARM_UP_MS as f64,
+            runs: runs::by_all_facts(self, benchmark.is_some()),
+            work_ratio: self.traffic.map(|traffic| traffic.map(Traffic::number).ratio()),
+        }
+    }
+
+    /// The files of two load tests can overlap in time, because they are pushed one after the other. They are not concurrent.
+    fn are_concurrent(self) -> bool {
+        let shorter_ms = self.sides.before.length_ms().min(self.sides.after.length_ms());
+        let shared_ms = self.shared_ms();
+        !self.traffic.is_some_and(requests::are_stated) && shared_ms > 0.0 && shared_ms >= MIN_CONCURRENT * shorter_ms
+    }
+
+    fn have_same_time(self) -> bool {
+        let longer_ms = self.sides.before.length_ms().max(self.sides.after.length_ms());
+        self.shared_ms() >= MIN_SAME_TIME * longer_ms
+    }
+
+    /// It is negative if there is a gap between the sides.
+    fn shared_ms(self) -> f64 {
+        let Sides { before, after } = self.sides.map(|side| side.summary);
+        before.last_ms.min(after.last_ms).saturating_sub(before.first_ms.max(after.first_ms)) as f64
+    }
+
+    fn are_same_processes(self) -> bool {
+        self.has_one_selector && self.sides.before.may_continue_in(self.sides.after)
+    }
+
+    /// Returns the time between the middles of the sides, if they are a level of the same processes, and the right one is later.
+    fn hours_of_growth(self) -> Option<f64> {
+        let is_level = QuantityKind::of(self.profile_type) == QuantityKind::Level;
+        if !is_level || self.are_concurrent() || !self.are_same_processes() {
+            return None;
+        }
+        let middles_ms = self.sides.map(|side| (side.summary.first_ms + side.summary.last_ms) as f64 / 2.0);
+        let hours = (middles_ms.after - middles_ms.before) / HOUR_MS as f64;
+        (hours > 0.0).then_some(hours)
+    }
+
+    fn summary(self, side: Side, comparison: &Comparison, profiled: f64) -> SideSummary {
+        let summary = self.sides[side].summary;
+        let whole = comparison.whole();
+        let sums = Sides { before: whole.left.sum, after: whole.right.sum };
+        // A canary has only some pods on purpose, and a run counts from its start to its end.
+        let keeps_all_time = self.are_concurrent() || comparison.is_of_runs;
+        let total = match self.outside_rollouts[side] {
+            Some(total) if !keeps_all_time => total,
+            _ => Total { value: summary.mean, instances: summary.instances },
+        };
+        SideSummary {
+            sum: sums[side],
+            value: total.value,
+            cost: summary.per_instance,
+            instances: total.instances,
+            coverage: summary.coverage,
+            run_seconds: comparison.is_of_runs.then_some(profiled),
+            estimated: is_estimate(summary.measured_share()),
+            marks: summary.marks,
+        }
+    }
+}
+
+fn add_growth_per_hour(rows: &mut [Row], hours: f64) {
+    for row in rows.iter_mut().filter(|row| row.kind == RowKind::Slower && row.costs.difference > 0.0) {
+        row.growth_per_hour = Some(row.costs.difference / hours);
+    }
+}
+
+fn warnings(comparison: &Comparison, sides: Sides<&SideFacts>, profiled: Sides<f64>) -> Vec<Warning> {
+    let is_unequal = profiled.before.max(profiled.after) > MAX_PROFILED_RATIO * profiled.before.min(profiled.after);
+    let all = [
+        (sides.before.summary.coverage < MIN_COVERAGE).then_some(Warning::LeftIncomplete),
+        (sides.after.summary.coverage < MIN_COVERAGE).then_some(Warning::RightIncomplete),
+        (is_unequal && comparison.change.is_some()).then_some(Warning::UnequalSides),
+        comparison.is_truncated.then_some(Warning::Truncated),
+        comparison.is_warming_up.then_some(Warning::WarmingUp),
+        comparison.has_unsampled_growth.then_some(Warning::Unsampled),
+    ];
+    all.into_iter().flatten().collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use flamestore_flamegraph::TreeMerger;
+
+    use super::side::tests::side;
+    use super::*;
+    use crate::traffic::tests::cpu;
+
+    fn facts<'a>(profile_type: &'a ProfileType, before: &'a SideFacts, after: &'a SideFacts) -> Facts<'a> {
+        Facts {
+            profile_type,
+            sides: Sides { before, after },
+            has_one_selector: false,
+            outside_rollouts: Sides::default(),
+            traffic: None,
+        }
+    }
+
+    /// Each side has one function, which is always on the CPU.
+    fn report_of(facts: Facts<'_>) -> Report {
+        let mut comparer = Comparer::new(QuantityKind::Rate, 1 << 20);
+        let seconds = facts.sides.map(|side| side.summary.profiled_seconds);
+        for side in [Side::Left, Side::Right] {
+            let mut merger = TreeMerger::default();
+            merger.add_child(0, "main", (seconds[side] * 1e9) as _);
+            comparer.add_slice(side, &merger.finish(), seconds[side]);
+        }
+        let stacks = Stacks { comparer, sums: seconds.map(|seconds| seconds * 1e9), benchmark: None };
+        report(stacks, facts, RowsWanted { search: None, limit: 10 }).report
+    }
+
+    #[test]
+    fn a_canary_is_concurrent_and_a_rollout_is_not() {
+        let profile_type = cpu();
+        let old = side(0..60, 3.0);
+        for (case, new, is_concurrent, has_same_time) in [
+            ("a canary for most of the hour", side(5..60, 1.0), true, true),
+            ("a canary for ten minutes", side(50..60, 1.0), true, false),
+            ("a rollout", side(58..63, 3.0), false, false),
+        ] {
+            let facts = facts(&profile_type, &old, &new);
+            assert_eq!(facts.are_concurrent(), is_concurrent, "{case}");
+            assert_eq!(facts.have_same_time(), has_same_time, "{case}");
+        }
+    }
+
+    #[test]
+    fn only_larger_gaps_and_unequal_times_give_warnings() {
+        let warnings = |after: &SideFacts| report_of(facts(&cpu(), &side(0..60, 3.0), after)).warnings;
+        let mut after = side(60..118, 3.0);
+        after.summary.coverage = 0.97;
+        assert_eq!(warnings(&after), []);
+        let mut after = side(60..110, 3.0);
+        after.summary.coverage = 0.83;
+        assert_eq!(warnings(&after), [Warning::RightIncomplete, Warning::UnequalSides]);
+    }
+
+    #[test]
+    fn a_total_outside_of_a_rollout_replaces_the_mean_unless_the_sides_are_concurrent() {
+        let outside_rollouts = Sides { before: None, after: Some(Total { value: 4.5e9, instances: 3.0 }) };
+        let report =
+            |after: &SideFacts| report_of(Facts { outside_rollouts, ..facts(&cpu(), &side(0..60, 3.0), after) });
+        let deploy = report(&side(58..63, 2.4));
+        assert_eq!((deploy.total_change, deploy.right.instances), (Some(0.5), 3.0));
+        let canary = report(&side(50..63, 1.5));
+        assert_eq!((canary.total_change, canary.right.instances), (None, 1.5));
+    }
+}

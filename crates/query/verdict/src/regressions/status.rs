@@ -1,0 +1,124 @@
+//! Tells how far the examination of one profile type of a service can be trusted.
+//!
+//! | status | if |
+//! |---|---|
+//! | partial | some profiles were not read or were refused. They may be the ones that have the regression |
+//! | insufficient | there is too little data, or a question remains that it cannot answer |
+//! | examined | otherwise. The reason then lists the limits of the search, if it has any |
+
+use flamestore_detect::{LoadChange, MAX_DEPLOYS, Method, Sufficiency};
+use flamestore_report::regressions::CheckStatus;
+use flamestore_report::traffic::RequestVerdict;
+
+use super::requests::TrafficRemark;
+
+/// What has happened in an examination.
+pub struct Examination<'a> {
+    pub method: Method,
+    pub sufficiency: Sufficiency,
+    pub has_unread_profiles: bool,
+    /// The stacks did not fit into memory.
+    pub has_cut_stacks: bool,
+    pub has_refused_profiles: bool,
+    /// The profiler cannot see a leak, and nothing else was found.
+    pub may_miss_leak: bool,
+    /// A sudden fall of a leaking level was taken for a restart.
+    pub assumes_restart: bool,
+    /// Not all short episodes were examined.
+    pub has_more_episodes: bool,
+    pub mixes_workloads: bool,
+    pub versions: usize,
+    pub load_change: Option<&'a LoadChange>,
+    pub remarks: &'a [TrafficRemark],
+}
+
+pub struct Outcome {
+    pub status: CheckStatus,
+    pub reason: Option<String>,
+    /// The changes that the counts of requests explain.
+    pub traffic: Option<String>,
+}
+
+impl Examination<'_> {
+    pub fn outcome(&self) -> Outcome {
+        let explained = self.remarks.iter().filter(|remark| remark.verdict.is_none());
+        let traffic = joined(explained.map(|remark| remark.text.as_str()).collect());
+        if let Some(reason) = self.why_partial() {
+            return Outcome { status: CheckStatus::Partial, reason: Some(reason.to_owned()), traffic };
+        }
+        if let Some(reason) = self.why_insufficient() {
+            return Outcome { status: CheckStatus::Insufficient, reason: Some(reason.to_owned()), traffic };
+        }
+        let is_undecided = self.remarks.iter().any(|remark| remark.verdict == Some(RequestVerdict::OtherTraffic));
+        let status = if is_undecided { CheckStatus::Insufficient } else { CheckStatus::Examined };
+        Outcome { status, reason: self.limits(), traffic }
+    }
+
+    fn why_partial(&self) -> Option<&'static str> {
+        if self.has_unread_profiles {
+            Some("some profiles could not be read")
+        } else if self.has_cut_stacks {
+            Some("the stacks exceed querier.max_query_bytes")
+        } else if self.has_refused_profiles {
+            Some("some profiles were refused: see flamectl refusals")
+        } else {
+            None
+        }
+    }
+
+    fn why_insufficient(&self) -> Option<&'static str> {
+        if self.may_miss_leak {
+            return Some("the profiler sends only new objects, so it cannot see a leak");
+        }
+        match self.sufficiency {
+            Sufficiency::Enough => None,
+            Sufficiency::NoData => Some("there are no profiles in the range"),
+            Sufficiency::TooShort => Some("the history is too short for a baseline"),
+            Sufficiency::TooFewSamples => Some("the profiles have too few samples"),
+        }
+    }
+
+    /// Returns the limits of a search that had enough data.
+    fn limits(&self) -> Option<String> {
+        let load_change = self.load_change.map(load_words);
+        let mut limits = Vec::from_iter(load_change.as_deref());
+        limits.extend(self.remarks.iter().filter(|remark| remark.verdict.is_some()).map(|remark| &*remark.text));
+        if self.assumes_restart {
+            limits.push("sudden falls count as restarts, so an emptied cache looks like a leak");
+        }
+        if self.has_more_episodes {
+            limits.push("not all short episodes could be examined: use a shorter range");
+        }
+        if self.mixes_workloads {
+            limits.push("its many workloads are examined together: select one by its label");
+        }
+        if self.versions > MAX_DEPLOYS {
+            limits.push("only the latest of many versions are compared: use a shorter range");
+        }
+        if self.method == Method::Locks {
+            limits.push(
+                "a lock in one of many instances can be missed, and so can the first and the last waiting of a JVM",
+            );
+        }
+        joined(limits)
+    }
+}
+
+fn joined(clauses: Vec<&str>) -> Option<String> {
+    (!clauses.is_empty()).then(|| clauses.join("; "))
+}
+
+fn load_words(LoadChange { version, change, .. }: &LoadChange) -> String {
+    let percent = (100.0 * change.abs()).round();
+    if *change > 0.0 {
+        format!(
+            "an instance of version {version} costs {percent} % more: that is more load, or all functions are slower; counts of \
+             requests would tell"
+        )
+    } else {
+        format!(
+            "an instance of version {version} seems to have {percent} % less load, which can hide a slower function: ask again \
+             when it has the usual load"
+        )
+    }
+}

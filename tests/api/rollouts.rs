@@ -1,0 +1,97 @@
+//! Tests that a comparison measures each version while it ran whole.
+
+use std::ops::Range;
+
+use flamestore_tests::Server;
+use flamestore_tests::history::{END, Past};
+use serde_json::{Value, json};
+
+use super::regressions::start;
+
+const CPU: &str = "process_cpu:cpu:nanoseconds:cpu:nanoseconds";
+/// The minute in which the data begins.
+const START: i64 = END - 30;
+
+struct Shop {
+    server: Server,
+    past: Past,
+}
+
+impl Shop {
+    /// Each pod begins and ends in the given minutes after [`START`]. One of version 1 needs 1 core, and one of version 2 needs 1.15.
+    fn with_pods(old: &[Range<i64>], new: &[Range<i64>]) -> Shop {
+        let shop = Shop { server: start(&[]), past: Past::start() };
+        for (version, pods, body) in [(1, old, "main;serve 6000\n"), (2, new, "main;serve 6000\nmain;hash 900\n")] {
+            for (pod, minutes) in pods.iter().enumerate() {
+                let name = format!("shop.cpu%7Bversion={version},pod=shop-{version}-{pod}%7D");
+                minutes.clone().for_each(|minute| shop.push(&name, minute, body));
+            }
+        }
+        shop
+    }
+
+    fn push(&self, name: &str, minute: i64, body: &str) {
+        let from = self.past.time_ms(START + minute) / 1000;
+        let path = format!("/ingest?name={name}&format=folded&sampleRate=100&from={from}&until={}", from + 60);
+        let (status, text) = self.server.client().post(&path, "text/plain", &[], body.as_bytes()).expect("an answer");
+        assert_eq!(status, 200, "{text}");
+    }
+
+    fn side(&self, conditions: &str, minutes: Range<i64>) -> Value {
+        json!({
+            "profileTypeID": CPU,
+            "labelSelector": format!(r#"{{service_name="shop"{conditions}}}"#),
+            "start": self.past.time_ms(START + minutes.start),
+            "end": self.past.time_ms(START + minutes.end),
+        })
+    }
+
+    fn compare(&self, left: Value, right: Value) -> Value {
+        let body = json!({"left": left, "right": right}).to_string();
+        let (status, text) =
+            self.server.client().post("/api/v1/compare", "application/json", &[], body.as_bytes()).expect("an answer");
+        assert_eq!(status, 200, "{text}");
+        serde_json::from_str(&text).expect("JSON")
+    }
+
+    fn compare_versions(&self, old: Range<i64>, new: Range<i64>) -> Value {
+        self.compare(self.side(r#",version="1""#, old), self.side(r#",version="2""#, new))
+    }
+}
+
+/// Returns the cores and the instances of both sides, and the change of the total.
+fn totals(report: &Value) -> String {
+    let side = |name: &str| {
+        let cores = report[name]["value"].as_f64().unwrap() / 1e9;
+        format!("{cores:.2} in {:.1}", report[name]["instances"].as_f64().unwrap())
+    };
+    let change = report["totalChange"].as_f64().map_or("none".to_owned(), |change| format!("{:+.1} %", 100.0 * change));
+    format!("{} → {}: {change}", side("left"), side("right"))
+}
+
+#[test]
+fn the_minutes_of_a_rollout_do_not_change_the_total() {
+    // Three pods are replaced, one in each minute. 3 cores become 3.45.
+    let shop = Shop::with_pods(&[0..20, 0..21, 0..22], &[20..28, 21..28, 22..28]);
+    let expected = "3.00 in 3.0 → 3.45 in 3.0: +15.0 %";
+    assert_eq!(totals(&shop.compare_versions(0..25, 0..25)), expected, "three minutes after the last pod");
+    assert_eq!(totals(&shop.compare_versions(0..30, 0..30)), expected, "a range with time to spare");
+    assert_eq!(totals(&shop.compare_versions(0..20, 20..25)), expected, "ranges that meet at the first new pod");
+    assert_eq!(totals(&shop.compare_versions(0..22, 22..25)), expected, "ranges that meet at the last one");
+}
+
+#[test]
+fn a_scale_up_after_a_rollout_counts() {
+    // Version 2 has two pods in five whole minutes, and four in five more: 3 pods of 1.15 cores.
+    let shop = Shop::with_pods(&[0..15, 0..16], &[15..26, 16..26, 21..26, 21..26]);
+    assert_eq!(totals(&shop.compare_versions(0..30, 0..30)), "2.00 in 2.0 → 3.45 in 3.0: +72.5 %");
+    // Without a version, all minutes count. Minute 15 has 2.15 cores, the next five have 2.3, and the last four 4.6.
+    let times = shop.compare(shop.side("", 5..15), shop.side("", 15..25));
+    assert_eq!(times["right"]["value"].as_f64().map(|value| (value / 1e6).round()), Some(3205.0));
+}
+
+#[test]
+fn a_canary_keeps_all_its_minutes() {
+    let shop = Shop::with_pods(&[0..28, 0..28, 0..14], &[14..28, 21..28]);
+    assert_eq!(totals(&shop.compare_versions(0..28, 0..28)).rsplit(" in ").next(), Some("1.5: none"));
+}
