@@ -7,7 +7,8 @@ use flamestore_contract::Query;
 use flamestore_flamegraph::quantity::{Quantities, QuantityOptions, Summary};
 use flamestore_model::labels::names::{PROFILE_NAME, PROFILE_TYPE, SERVICE_NAME, SPAN_NAME};
 use flamestore_model::meaning::table::REQUESTS;
-use flamestore_model::profilers::{PROFILER_LABELS, ProfilerKind};
+use flamestore_model::profilers::PROFILER_LABELS;
+use flamestore_model::senders::family_of;
 use flamestore_model::time::{MILLISECOND_NANOS, MINUTE_MS};
 use flamestore_model::{Fault, LabelQuery, LabelsWanted, Matcher, ProfileType, Select, Selector, TimeRange, requests};
 use flamestore_report::traffic::{RequestVerdict, TrafficChange};
@@ -69,7 +70,7 @@ impl Session {
         let wanted = LabelsWanted::Of([PROFILE_TYPE].into_iter().chain(PROFILER_LABELS).map(str::to_owned).collect());
         let sources =
             Vec::from_iter(self.labels(LabelQuery { select: select.clone(), wanted }).await?.iter().map(labels_of));
-        let are_of_profiler = sources.iter().any(|labels| ProfilerKind::of(labels) == ProfilerKind::Datadog);
+        let are_of_profiler = sources.iter().any(|labels| family_of(labels).counts_requests);
         let types = sources.iter().filter_map(|labels| ProfileType::parse(labels.get(PROFILE_TYPE)?).ok());
         let Some(profile_type) = types.filter(|one| REQUESTS.includes(one)).max() else { return Ok(None) };
         let names = self.labels(LabelQuery { select, wanted: LabelsWanted::Names }).await?;
