@@ -1389,6 +1389,9 @@ paths:
 
         `QUANTITY_KIND_LEVEL` is a gauge. The field `summary` has the statistics of the whole range, in which `coveredSeconds` is the divisor of `mean`,
         and `profiledSeconds` that of `perInstance`.
+
+        With `latest`, each series of a gauge has its [latest value](quantities.md#amounts-rates-and-gauges). With `outliers`, the response lists the
+        [instances that stand out](quantities.md#outliers).
       requestBody:
         required: true
         content:

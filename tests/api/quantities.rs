@@ -1,5 +1,6 @@
 //! Tests rates, levels and weighted flame graphs.
 
+mod judged;
 mod plain_calls;
 
 use flamestore_clock::{Clock, SystemClock};

@@ -59,6 +59,24 @@ fn a_gauge_leads_with_its_latest_value() {
 }
 
 #[test]
+fn a_nearly_idle_service_in_go_may_be_undercounted() {
+    let fleet = Fleet::start();
+    fleet.push("app.cpu", 0..10, "main;work 30\n");
+    fleet.push("app.goroutines", 0..10, "main 3\n");
+    let table = fleet.run(0..10, &["query", "app"]);
+    assert!(words(&table).contains("[May be undercounted]") && table.err.contains("nearly idle"), "{table:?}");
+}
+
+#[test]
+fn the_processes_of_a_short_run_are_no_instances() {
+    let fleet = Fleet::start();
+    fleet.push("build.cpu{process=make}", 4..5, "make 600\n");
+    fleet.push("build.cpu{process=cc}", 4..5, "cc 6000\n");
+    let table = words(&fleet.run(0..10, &["query", "build"]));
+    assert!(table.contains("mean 1.10 cores in one short run"), "{table}");
+}
+
+#[test]
 fn inexact_figures_are_marked() {
     let fleet = Fleet::start();
     fleet.push("app.inuse_space{otel.scope.name=com.grafana.pyroscope/python}", 0..5, "main;cache 1024\n");

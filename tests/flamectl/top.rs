@@ -203,4 +203,6 @@ fn prices_turn_cores_and_bytes_into_money() {
     let total = |kind| words(&fleet.run(0..10, &["top", "--type", kind])).split(" from ").next().unwrap().to_owned();
     let totals = ["cpu", "inuse_space", "alloc_space"].map(total);
     assert_eq!(totals, ["2.00 cores (60.00 EUR/month)", "latest 512 MiB, mean 512 MiB (2.00 EUR/month)", "1.00 MiB/s"]);
+    let brief = fleet.run(0..10, &["top"]);
+    assert!(brief.err.contains("The price per month is a mean over only 10.0 min."), "{brief:?}");
 }

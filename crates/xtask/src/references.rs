@@ -5,7 +5,11 @@ use std::fs;
 use crate::edges;
 use crate::shell::{Failure, Profile, build_programs, output, root};
 
-const TYPES_OF_UI: &str = "services/ui/web/query/types.json";
+/// The files of the web UI, each with the argument of the server that generates it.
+const FILES_OF_UI: &[(&str, &str)] = &[
+    ("services/ui/web/query/constants.ts", "-reference=ui-constants"),
+    ("services/ui/web/query/types.json", "-reference=types"),
+];
 /// Each page with the program and the argument that generate it.
 const PAGES: &[(&str, &str, &str)] = &[
     ("config", "flamestore", "-reference=config"),
@@ -41,8 +45,9 @@ fn pages() -> Result<Vec<(String, String)>, Failure> {
         let text = output(&programs.join(program), &[argument])?;
         pages.push((format!("docs/reference/{page}.md"), text));
     }
-    let types = output(&programs.join("flamestore"), &["-reference=types"])?;
-    pages.push((TYPES_OF_UI.to_owned(), types));
+    for (path, argument) in FILES_OF_UI {
+        pages.push(((*path).to_owned(), output(&programs.join("flamestore"), &[argument])?));
+    }
     Ok(pages)
 }
 

@@ -32,6 +32,7 @@ pub const ROLE: RoleSpec = RoleSpec {
     metrics: &[Metrics::add::<CompactorMetrics>, Metrics::add::<TenantGauges>, Metrics::add::<SweepMetrics>],
     needs: None,
     member_id: None,
+    ui_constants: None,
     build: |context| Box::pin(async move { build(&context) }),
 };
 

@@ -26,6 +26,7 @@ pub const ROLE: RoleSpec = RoleSpec {
     metrics: &[Metrics::add::<DistributorMetrics>, Metrics::add::<RateMetrics>, Metrics::add::<ScrapeMetrics>],
     needs: Some(Role::Ingester),
     member_id: None,
+    ui_constants: None,
     build: |context| Box::pin(async { Ok(Arc::new(DistributorRole::new(context)?) as _) }),
 };
 

@@ -288,36 +288,24 @@ impl Selection {
         client.call_for_bytes(PROFILE, &SelectMergeProfileRequest { stack_trace_selector, ..self.profile_request() })
     }
 
-    /// Returns `None` if the server refuses the request, as Pyroscope does. A step of 0 asks for no points.
-    pub(crate) fn quantities(
-        &self,
-        client: &Client,
-        range: MillisRange,
-        label: Option<&str>,
-        step: f64,
-    ) -> Result<Option<SelectQuantitiesResponse>, Failure> {
-        let request = SelectQuantitiesRequest {
+    /// Asks for the figures of the whole range, without points.
+    pub(crate) fn quantities_request(&self) -> SelectQuantitiesRequest {
+        SelectQuantitiesRequest {
             profile_type_id: self.type_id(),
             label_selector: self.labels.clone(),
-            start: range.from_ms,
-            end: range.until_ms,
-            group_by: Vec::from_iter(label.map(str::to_owned)),
-            step,
+            start: self.range.from_ms,
+            end: self.range.until_ms,
             stack_trace_selector: self.samples.stacks(),
             profile_id_selector: self.samples.ids("profile"),
             trace_id_selector: self.samples.ids("trace"),
             span_selector: self.samples.ids("span"),
             ..SelectQuantitiesRequest::default()
-        };
-        match client.call(QUANTITIES, &request) {
-            Err(failure) if failure.is_answer() => Ok(None),
-            answer => answer.map(Some),
         }
     }
 
     /// Returns the figures and the marks of the whole range. They are empty if the server cannot tell.
     pub(crate) fn summary(&self, client: &Client) -> Result<QuantitySummary, Failure> {
-        let answer = self.quantities(client, self.range, None, 0.0)?;
+        let answer = quantities(client, &self.quantities_request())?;
         Ok(answer.and_then(|answer| answer.total?.summary).unwrap_or_default())
     }
 
@@ -406,6 +394,17 @@ fn weighted(
     }
     let aggregation = wanted.unweighted().aggregation();
     client.call(STACKTRACES, &SelectMergeStacktracesRequest { aggregation, ..request })
+}
+
+/// Returns `None` if the server refuses the request, as Pyroscope does.
+pub(crate) fn quantities(
+    client: &Client,
+    request: &SelectQuantitiesRequest,
+) -> Result<Option<SelectQuantitiesResponse>, Failure> {
+    match client.call(QUANTITIES, request) {
+        Err(failure) if failure.is_answer() => Ok(None),
+        answer => answer.map(Some),
+    }
 }
 
 fn table_of(wire: wire::FunctionTable) -> FunctionTable {

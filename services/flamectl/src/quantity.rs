@@ -4,11 +4,8 @@ use std::fmt::Write;
 
 use flamestore_model::ProfileType;
 use flamestore_model::marks::{Mark, Marks};
-use flamestore_model::measure::{Column, Gauge, Measure, estimate, gaps, instances, percent};
+use flamestore_model::measure::{Column, Gauge, MAX_MISPLACED_SHARE, Measure, estimate, gaps, instances, percent};
 use flamestore_proto::querier::v1::{QuantityKind, QuantitySummary, TreeQuantity};
-
-/// A larger error of the weights is mentioned.
-const MAX_WEIGHT_ERROR: f64 = 0.02;
 
 /// The rate or level of a selection.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -16,7 +13,7 @@ pub(crate) struct Quantity {
     pub(crate) is_rate: bool,
     /// The mean of all instances together, over the time in which any of them ran.
     pub(crate) mean: f64,
-    /// The value of a gauge in the last step with data, if it was asked for.
+    /// The latest value of a gauge, if it was asked for.
     pub(crate) latest: Option<f64>,
     pub(crate) per_instance: f64,
     pub(crate) instances: f64,
@@ -110,12 +107,13 @@ impl Values<'_> {
         let gauge = Gauge::of(self.profile_type, quantity.is_rate);
         let mut text = quantity.latest.map(|latest| format!("latest {}, ", gauge.show(latest))).unwrap_or_default();
         let _ = write!(text, "mean {}", gauge.show(quantity.mean));
-        if instances(quantity.instances) != instances(1.0) {
+        // The processes of a run are no instances of a service.
+        if !quantity.is_short_run && instances(quantity.instances) != instances(1.0) {
             let _ =
                 write!(text, " ({} with {} each)", instances(quantity.instances), gauge.show(quantity.per_instance));
         }
         text += &if quantity.is_short_run { " in one short run".to_owned() } else { gaps(quantity.coverage) };
-        if quantity.weight_error > MAX_WEIGHT_ERROR {
+        if quantity.weight_error > MAX_MISPLACED_SHARE {
             let _ = write!(text, ", up to {:.0}% in wrong functions", quantity.weight_error * 100.0);
         }
         let measure = Measure::of(&self.profile_type.sample_unit);

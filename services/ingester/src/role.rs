@@ -48,6 +48,7 @@ pub const ROLE: RoleSpec = RoleSpec {
     metrics: &[Metrics::add::<HeadMetrics>, Metrics::add::<WalMetrics>, Metrics::add::<ReadMetrics>],
     needs: None,
     member_id: Some(|config, rng| identity::load_or_make(&config.pyroscopedb.data_path, rng, &process_name(config))),
+    ui_constants: None,
     build: |context| Box::pin(build(context)),
 };
 

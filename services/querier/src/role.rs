@@ -24,6 +24,7 @@ pub const ROLE: RoleSpec = RoleSpec {
     metrics: &[Metrics::add::<ReadMetrics>],
     needs: Some(Role::StoreGateway),
     member_id: None,
+    ui_constants: None,
     build: |context| Box::pin(async move { build(&context).await }),
 };
 

@@ -142,7 +142,7 @@ impl QuerierService for QuerierRpc {
             let mut out = wire::SelectMergeStacktracesResponse::default();
             let merged = if r.weighted {
                 let (merged, quantity) = caller.run(WeightedRequest(merge)).await?;
-                out.quantity = Some(quantities::of_tree(quantity));
+                out.quantity = Some(quantities::of_tree(quantity, r.groups.as_ref()).await?);
                 merged
             } else {
                 grafana::stacks(&caller, request.extensions(), merge).await?
@@ -285,7 +285,7 @@ impl QuerierService for QuerierRpc {
     ) -> Answer<wire::SelectQuantitiesResponse> {
         let answer = async {
             let caller = self.0.caller(request.extensions())?;
-            caller.run(quantities::request(request.get_ref())?).await.map(quantities::response)
+            quantities::select(&caller, request.get_ref()).await
         };
         done(answer.await)
     }

@@ -7,6 +7,7 @@ mod partial;
 mod pool;
 mod role;
 mod source;
+mod ui_constants;
 
 pub mod about;
 pub mod adhoc;

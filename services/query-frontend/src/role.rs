@@ -42,6 +42,7 @@ pub const ROLE: RoleSpec = RoleSpec {
     ],
     needs: Some(Role::Querier),
     member_id: None,
+    ui_constants: Some(crate::ui_constants::module),
     build: |context| Box::pin(async { Ok(Arc::new(FrontendRole::new(context)?) as _) }),
 };
 

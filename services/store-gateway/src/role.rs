@@ -25,6 +25,7 @@ pub const ROLE: RoleSpec = RoleSpec {
     metrics: &[Metrics::add::<ReadMetrics>],
     needs: None,
     member_id: None,
+    ui_constants: None,
     build: |context| Box::pin(build(context)),
 };
 

@@ -1,7 +1,22 @@
 /** Rates, levels and shares on the page of a service. */
 
 import { expect } from './fixtures';
-import { address, cells, every, HEAP, HOUR, MINUTE, pointAt, query, send, steady, T0, test, times } from './scenes';
+import {
+  address,
+  cells,
+  DAY,
+  every,
+  HEAP,
+  HOUR,
+  MINUTE,
+  pointAt,
+  query,
+  send,
+  steady,
+  T0,
+  test,
+  times,
+} from './scenes';
 
 const MIB = 2 ** 20;
 
@@ -103,6 +118,9 @@ test('a gauge leads with its latest value', async ({ page, server }) => {
   });
   await page.goto(address('', T0, 10 * MINUTE, { filter: '{service_name="rising"}' }));
   expect(await cells(page.locator('.service'))).toMatchObject({ 'Live heap, latest': '90 MiB' });
+  // The steps of a week are longer than all the data.
+  await page.goto(address('explore', T0 + HOUR - 7 * DAY, 7 * DAY, { query: query('rising', '', HEAP) }));
+  await expect(page.locator('.latest')).toHaveText('90 MiB latest');
 });
 
 test('each of 2,000 equal pods has 0.05 %, and the rest has a line', async ({ page, server }) => {

@@ -205,8 +205,15 @@ impl Mark {
         text: "Some profiles exceeded a limit of size. Their totals are exact, but cheap spans have lost their ids, and \
                the figures of rare stacks can be estimates.",
     };
+    pub const NEARLY_IDLE: Mark = Mark {
+        bit: 27,
+        id: "nearly-idle",
+        title: "May be undercounted",
+        names_type: false,
+        text: "In a nearly idle program, below 20 mcores, the profiler of Go can miss half of the CPU time, or more.",
+    };
 
-    pub const ALL: [Mark; 24] = [
+    pub const ALL: [Mark; 25] = [
         Mark::GUESSED_DURATION,
         Mark::ASSUMED_RATE,
         Mark::ASSUMED_CLOCK,
@@ -231,6 +238,7 @@ impl Mark {
         Mark::REDUCED_PROFILES,
         Mark::SINCE_START,
         Mark::MIXED_EVENTS,
+        Mark::NEARLY_IDLE,
     ];
 
     pub fn with_id(id: &str) -> Option<Mark> {

@@ -27,10 +27,11 @@ const SHOWN_COUNTS: [(&str, f64); 3] = [("G", 1e9), ("M", 1e6), ("k", 1e3)];
 /// Counts below this value are shown exactly.
 const EXACT_BELOW: f64 = 10_000.0;
 /// A range with less coverage has gaps. The newest seconds of a range that ends now are always missing.
-const MIN_COVERAGE: f64 = 0.9;
-
+pub const MIN_COVERAGE: f64 = 0.9;
 /// A smaller estimated part does not show in three digits.
-const MIN_MEASURED: f64 = 0.999;
+pub const MIN_MEASURED: f64 = 0.999;
+/// An answer says so if a larger share of its total may be in wrong functions.
+pub const MAX_MISPLACED_SHARE: f64 = 0.02;
 
 /// Units of amounts on the command line, with their dimension and size in seconds or bytes.
 const WRITTEN: &[(&str, Measure, f64)] = &[

@@ -550,6 +550,20 @@ pub fn process_id(labels: &impl LabelLookup) -> Option<&str> {
     if family_of(labels).instance_is_process { labels.get("instance") } else { None }
 }
 
+/// Returns whether a service with the profile types of these ids is written in Go, however its profiles have arrived.
+pub fn has_types_of_go(ids: &[&str]) -> bool {
+    // By default, the SDK sends only these beside its CPU time and heap. Datadog's profiler for Java has the first one too.
+    const DEFAULT_TYPES: [&str; 2] =
+        ["memory:alloc_objects:count:space:bytes", "process_cpu:samples:count:cpu:nanoseconds"];
+    // Other profilers lack these, or give them another period.
+    let is_only_of_go = |id: &&str| match id.split_once(':') {
+        Some(("goroutine" | "goroutines", _)) => true,
+        Some(("mutex" | "block", rest)) => rest.ends_with(":contentions:count"),
+        _ => false,
+    };
+    ids.iter().any(is_only_of_go) || DEFAULT_TYPES.iter().all(|id| ids.contains(id))
+}
+
 /// Finds the marks of series. It keeps the meaning of the last type, because finding one takes regular expressions.
 #[derive(Default)]
 pub struct MarkFinder {
@@ -683,6 +697,14 @@ mod tests {
         let labels = |scope| Labels::from_pairs([(SCOPE, scope), ("instance", "a1")]);
         assert_eq!(process_id(&labels("com.datadoghq/ruby")), Some("a1"));
         assert_eq!(process_id(&labels(ALLOY_SCRAPE)), None);
+    }
+
+    #[test]
+    fn allocated_objects_alone_do_not_make_a_jvm_a_go_program() {
+        let with = |id| has_types_of_go(&["memory:alloc_objects:count:space:bytes", id]);
+        assert!(!with("mutex:contentions:count:mutex:count"));
+        assert!(with("mutex:contentions:count:contentions:count"));
+        assert!(with("process_cpu:samples:count:cpu:nanoseconds"));
     }
 
     #[test]

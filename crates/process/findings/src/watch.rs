@@ -23,7 +23,9 @@ use tokio::sync::Notify;
 
 use crate::metrics::RegressionMetrics;
 use crate::tenant_job::{self, TenantJob};
+pub use advice::MAX_SERVICES_WITHOUT_STORED_ADVICE;
 use alerts::Alertmanagers;
+pub use demo::DEMO_LABEL;
 use evaluate::{Evaluation, Screens};
 use gauges::Gauges;
 pub use routes::{routes, stored_findings};

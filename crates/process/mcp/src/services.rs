@@ -6,6 +6,7 @@ use flamestore_analysis::search::Search;
 use flamestore_flamegraph::quantity::{QuantityOptions, Summary};
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::meaning::table::REQUESTS;
+use flamestore_model::measure::MIN_COVERAGE;
 use flamestore_model::time::HOUR_MS;
 use flamestore_model::{Fault, LabelSet, value_of};
 
@@ -17,8 +18,6 @@ use crate::{Toolbox, names};
 
 const MAX_LISTED_TYPES: usize = 8;
 const MAX_LISTED_VERSIONS: usize = 3;
-/// If the services ran for a smaller part of the range, the mean of that time differs from the sum of the rows.
-const MIN_RUNNING: f64 = 0.95;
 
 #[derive(Default)]
 struct Service {
@@ -86,7 +85,8 @@ impl Toolbox {
         };
         let total = quantities.total.summary;
         let mut notes = scope.notes(&total);
-        if total.covered_seconds < MIN_RUNNING * total.range_seconds && !total.is_short_run {
+        // The mean of the time in which the services ran then differs from the sum of the rows.
+        if total.covered_seconds < MIN_COVERAGE * total.range_seconds && !total.is_short_run {
             notes.push(format!("Rows are means over the whole range, and add up to {}.", scope.show_in_list(&total)));
         }
         Ok(Page {

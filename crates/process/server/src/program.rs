@@ -95,8 +95,9 @@ fn print_reference(page: &str, roles: &[RoleSpec]) -> ExitCode {
         "metrics" => metrics::of_roles(roles).reference_markdown(),
         "senders" => flamestore_model::senders::reference(),
         "types" => format!("{:#}\n", serde_json::json!(flamestore_model::short_types::table_for_ui())),
+        "ui-constants" => roles.iter().filter_map(|role| role.ui_constants).map(|generate| generate()).collect(),
         _ => {
-            let pages = "config, config-ignored, errors, metrics, senders or types";
+            let pages = "config, config-ignored, errors, metrics, senders, types or ui-constants";
             eprintln!("flamestore: unknown reference page {page:?}: use {pages}");
             return ExitCode::FAILURE;
         }

@@ -28,6 +28,8 @@ pub struct RoleSpec {
     pub needs: Option<Role>,
     /// Set if the role has state that determines the id of the process.
     pub member_id: Option<MemberId>,
+    /// Set if the role has the routes of the web UI. Generates the constants that the UI shares with it.
+    pub ui_constants: Option<fn() -> String>,
     pub build: Build,
 }
 

@@ -42,6 +42,7 @@ pub use fold::{Fold, FoldOptions, InstanceSum, SeriesPlace};
 pub use instance::Instance;
 pub(crate) use instance::{Part, SeriesGroup};
 pub use loads::{InstanceLoad, LoadSum, WindowLoad};
+pub use presence::MAX_GAP;
 pub use rows::ProfileRows;
 pub use sum::QuantitySum;
 pub use weights::{TreePart, TreePlan, tolerated_error};
@@ -121,7 +122,7 @@ impl Quantities {
         }
         for QuantitySeries { points, summary, .. } in self.each_series() {
             let Some((last, earlier)) = points.split_last() else { continue };
-            let idle_until_ms = summary.last_ms.saturating_add(presence::MAX_GAP / 1_000_000);
+            let idle_until_ms = summary.last_ms.saturating_add(MAX_GAP / 1_000_000);
             let whole_ms = step_ms.min(end_ms.min(idle_until_ms) - last.time_ms);
             let known_share = (summary.last_ms - last.time_ms) as f64 / whole_ms.max(1) as f64;
             let spike = SPIKE_FACTOR * earlier.iter().map(|point| point.value).fold(0.0, f64::max);

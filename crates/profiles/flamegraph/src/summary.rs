@@ -26,6 +26,8 @@ pub enum SectionScope {
 
 /// The stacks of this many services are read in a few seconds. More get summaries of five minutes, and estimates.
 pub const FEW_SERVICES: usize = 100;
+/// The period of these summaries.
+pub const SHORTEST_PERIOD_NANOS: i64 = 300_000_000_000;
 
 /// Labels of machines and containers. Like those of processes, they would give each instance a group of its own.
 const PLACE_LABELS: [&str; 9] = [

@@ -20,6 +20,7 @@ use std::sync::Arc;
 use flamestore_flamegraph::quantity::read_range;
 use flamestore_model::labels::names::{SERVICE_NAME, SPAN_NAME};
 use flamestore_model::marks::Mark;
+use flamestore_model::measure::MAX_MISPLACED_SHARE;
 use flamestore_model::time::DAY_NANOS;
 use flamestore_model::{Fault, QuantityKind, QueryText, Selector, TimeRange, TypeWanted};
 use flamestore_report::costs::{CostReport, RowCost};
@@ -37,8 +38,6 @@ use table::Table;
 
 /// Maximum number of parts of services by a label whose stacks are read for a range.
 const MAX_MERGES: usize = 5_000;
-/// A report is marked if a larger share of its total may be in wrong rows.
-pub(crate) const MAX_MISPLACED_SHARE: f64 = 0.02;
 /// It is also marked if the known time of one range is less than this share of the other one.
 const MIN_SHORTER_SHARE: f64 = 0.9;
 const WEEK_NANOS: i64 = 7 * DAY_NANOS;

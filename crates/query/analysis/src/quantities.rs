@@ -113,11 +113,14 @@ impl Session {
     /// Handles `SelectQuantities`.
     pub(crate) async fn quantities(&self, request: QuantitiesRequest) -> Result<Quantities, Fault> {
         let end_ms = request.end_ms;
+        let wanted = request.wanted.clone();
         let query = request.query(&self.limits)?;
         let window = query.steps.window;
         let step_ms = query.steps.options.step_ms.unwrap_or(0);
         let quantities = finished(self.read(Query::Quantities(query)).await?).await?;
-        self.as_far_as_known(quantities, window, step_ms, end_ms).await
+        let mut quantities = self.as_far_as_known(quantities, window, step_ms, end_ms).await?;
+        self.mark_nearly_idle(&wanted, &mut quantities).await;
+        Ok(quantities)
     }
 
     /// Limits the means and the points to the part of the window whose profiles can have arrived.
@@ -144,7 +147,8 @@ impl Session {
                 *range = TimeRange { to_nanos: read.to_nanos.saturating_add(1), ..read };
             }
         }
-        let WeightedTree { tree, quantity } = self.weighted_merge(&wanted, range, TreeDetails::FILES, None).await?;
+        let WeightedTree { tree, mut quantity } = self.weighted_merge(&wanted, range, TreeDetails::FILES, None).await?;
+        self.mark_nearly_idle_total(&wanted, &mut quantity.summary).await;
         blocking(move || WeightedTree { tree: shown(tree, Some(&TreeLabels::default())), quantity }).await
     }
 

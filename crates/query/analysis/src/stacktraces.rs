@@ -218,8 +218,9 @@ impl Session {
         let max_nodes = self.limits.max_nodes(request.max_nodes)?;
         let table_rows = request.table_rows(&self.limits)?;
         let range = request.range(&self.limits)?;
-        let WeightedTree { tree, quantity } =
+        let WeightedTree { tree, mut quantity } =
             self.weighted_merge(&request.wanted, range, request.details(), request.groups.clone()).await?;
+        self.mark_nearly_idle_total(&request.wanted, &mut quantity.summary).await;
         let limits = self.limits.clone();
         blocking(move || (answer(tree, &request, &limits, max_nodes, table_rows), quantity)).await
     }

@@ -27,7 +27,7 @@ use crate::session::{MAX_MERGES, Session};
 use plan::Plan;
 
 /// From this length of a range, it pays to ask summaries which series a query needs.
-pub(crate) const LONG_RANGE_NANOS: i64 = 6 * 3_600_000_000_000;
+pub const LONG_RANGE_NANOS: i64 = 6 * 3_600_000_000_000;
 
 /// Why the reads of a plan have ended early.
 enum Interrupted {

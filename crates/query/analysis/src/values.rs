@@ -8,11 +8,11 @@ use flamestore_contract::{Answer, Query, QueryResult};
 use flamestore_flamegraph::quantity::{QuantityOptions, Summary};
 use flamestore_flamegraph::{ProfileMerge, Tree};
 use flamestore_model::marks::{Mark, Marks};
+use flamestore_model::measure::MAX_MISPLACED_SHARE;
 use flamestore_model::{Fault, ProfileType, Select, TimeRange, TreeQuery};
 use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
 
-use crate::costs::MAX_MISPLACED_SHARE;
 use crate::origins::TreeDetails;
 use crate::quantities::{TreeQuantity, WeightedMerge, finished, quantity_query};
 use crate::select::CheckedSelect;

@@ -10,6 +10,11 @@ use serde::{Deserialize, Serialize};
 use crate::model_schemas::{LeftOut, Mark};
 use crate::regressions::BYTES;
 
+/// Costs have a note if their data covers a smaller part of the range.
+pub const MIN_SHARE_OF_RANGE: f64 = 0.5;
+/// So has a price for a month that follows from less data. The start of a program would weigh too much in it.
+pub const MIN_SECONDS_FOR_PRICE: f64 = 1800.0;
+
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct CostReport {
@@ -184,11 +189,18 @@ impl CostReport {
         format!("{}{run}{}", show(self.total), measured.unwrap_or_default())
     }
 
-    /// Returns a sentence if the costs are means over a small part of the range.
+    /// Returns a sentence if the costs are means over a small part of the range, or over too little time for a price.
     pub fn short_data_note(&self, range_seconds: f64) -> Option<String> {
         let length = Measure::Time(1.0).show_mean(self.seconds);
-        let is_short = self.seconds > 0.0 && self.seconds < range_seconds / 2.0 && !self.is_short_run;
-        is_short.then(|| format!("Costs are means over {length}, because the rest of the range has no data."))
+        if self.seconds <= 0.0 || self.is_short_run {
+            None
+        } else if self.seconds < MIN_SHARE_OF_RANGE * range_seconds {
+            Some(format!("Costs are means over {length}, because the rest of the range has no data."))
+        } else if self.price.is_some() && self.seconds < MIN_SECONDS_FOR_PRICE {
+            Some(format!("The price per month is a mean over only {length}."))
+        } else {
+            None
+        }
     }
 
     /// Returns a sentence if the division among the rows is partly estimated.

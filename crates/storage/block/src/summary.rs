@@ -51,7 +51,7 @@ impl Period {
         match self {
             Period::Day => 24 * Period::Hour.nanos(),
             Period::Hour => 3_600_000_000_000,
-            Period::FiveMinutes => 300_000_000_000,
+            Period::FiveMinutes => flamestore_flamegraph::summary::SHORTEST_PERIOD_NANOS,
         }
     }
 

@@ -12,7 +12,7 @@ use serde_json::json;
 use super::{copy, note_marks, note_sums};
 use crate::client::Client;
 use crate::failure::Failure;
-use crate::merged::{Selection, Weights};
+use crate::merged::{self, Selection, Weights};
 use crate::output::Output;
 use crate::quantity::{marks_of, marks_of_sums};
 
@@ -37,7 +37,7 @@ pub(super) struct Export<'a> {
 impl Export<'_> {
     /// Writes the values that the table of the same command has.
     pub(super) fn write(&self, client: &Client, out: &mut Output) -> Result<(), Failure> {
-        let quantities = self.selection.quantities(client, self.selection.range, None, 0.0)?;
+        let quantities = merged::quantities(client, &self.selection.quantities_request())?;
         let summary = quantities.map(|answer| answer.total.and_then(|total| total.summary).unwrap_or_default());
         // A weighted range excludes its end, which may have the only profile.
         let lacks_weights = summary.as_ref().is_some_and(|summary| summary.mean == 0.0);

@@ -1,5 +1,7 @@
-//! Converts requests for quantities and their results.
+//! Answers requests for quantities, and converts their results.
 
+use flamestore_analysis::Caller;
+use flamestore_analysis::latest::Latest;
 use flamestore_analysis::quantities::{QuantitiesRequest, TreeQuantity};
 use flamestore_analysis::select::SelectFields;
 use flamestore_analysis::series::step_ms;
@@ -11,10 +13,24 @@ use flamestore_model::marks::Mark;
 use flamestore_model::time_text::millis;
 use flamestore_proto::querier::v1 as wire;
 use flamestore_proto::types::v1 as types;
+use flamestore_tasks::blocking;
+use flamestore_verdict::instance_outliers::{self, MAX_INSTANCES, Outlier};
 
 use super::{annotation, pairs, stack_selector};
 
-pub(super) fn request(r: &wire::SelectQuantitiesRequest) -> Result<QuantitiesRequest, Fault> {
+/// Handles `SelectQuantities`.
+pub(super) async fn select(
+    caller: &Caller,
+    r: &wire::SelectQuantitiesRequest,
+) -> Result<wire::SelectQuantitiesResponse, Fault> {
+    let asked = request(r)?;
+    let found = caller.run(asked.clone()).await?;
+    let latest = if r.latest { caller.latest(asked, &found).await? } else { Latest::default() };
+    let outliers = if r.outliers { outliers(&found.groups, r.step).await? } else { Vec::new() };
+    Ok(wire::SelectQuantitiesResponse { outliers, ..response(found, latest) })
+}
+
+fn request(r: &wire::SelectQuantitiesRequest) -> Result<QuantitiesRequest, Fault> {
     let fields = SelectFields {
         profile_type_id: &r.profile_type_id,
         label_selector: &r.label_selector,
@@ -52,26 +68,49 @@ fn optional_step_ms(seconds: f64) -> Result<Option<i64>, Fault> {
     if seconds == 0.0 { Ok(None) } else { step_ms(seconds) }
 }
 
-pub(super) fn response(found: Quantities) -> wire::SelectQuantitiesResponse {
+fn response(found: Quantities, latest: Latest) -> wire::SelectQuantitiesResponse {
+    let mut of_groups = latest.groups.into_iter();
     wire::SelectQuantitiesResponse {
         kind: kind(found.kind).into(),
-        total: Some(series(found.total)),
-        groups: found.groups.into_iter().map(series).collect(),
+        total: Some(series(found.total, latest.total)),
+        groups: found.groups.into_iter().map(|group| series(group, of_groups.next().flatten())).collect(),
         total_groups: i64::try_from(found.total_groups).unwrap_or(i64::MAX),
-        rest: found.rest.map(series),
+        rest: found.rest.map(|rest| series(rest, latest.rest)),
         is_estimate: found.is_estimate,
+        outliers: Vec::new(),
     }
 }
 
-pub(super) fn of_tree(quantity: TreeQuantity) -> wire::TreeQuantity {
-    wire::TreeQuantity {
+/// `asked` are the groups of the request.
+pub(super) async fn of_tree(
+    quantity: TreeQuantity,
+    asked: Option<&wire::GroupsRequest>,
+) -> Result<wire::TreeQuantity, Fault> {
+    let outliers = match asked {
+        Some(asked) if asked.outliers => outliers(&quantity.groups, asked.step).await?,
+        _ => Vec::new(),
+    };
+    Ok(wire::TreeQuantity {
         kind: kind(quantity.kind).into(),
         summary: Some(summary(quantity.summary)),
         scale: quantity.scale,
         scale_per_instance: quantity.scale_per_instance,
         weight_error: quantity.weight_error,
-        groups: quantity.groups.into_iter().map(series).collect(),
-    }
+        groups: quantity.groups.into_iter().map(|group| series(group, None)).collect(),
+        outliers,
+    })
+}
+
+async fn outliers(groups: &[QuantitySeries], step_seconds: f64) -> Result<Vec<wire::QuantityOutlier>, Fault> {
+    let Some(step_ms) = optional_step_ms(step_seconds)? else {
+        return Err(Fault::invalid("outliers are found in the steps of the groups: also set step"));
+    };
+    let largest = Vec::from_iter(groups.iter().take(MAX_INSTANCES).cloned());
+    blocking(move || instance_outliers::find(&largest, step_ms).into_iter().map(outlier).collect()).await
+}
+
+fn outlier(Outlier { label, name, factor, from_ms, until_ms }: Outlier) -> wire::QuantityOutlier {
+    wire::QuantityOutlier { label: label.to_owned(), name, factor, start: from_ms, end: until_ms }
 }
 
 fn kind(kind: QuantityKind) -> wire::QuantityKind {
@@ -81,11 +120,12 @@ fn kind(kind: QuantityKind) -> wire::QuantityKind {
     }
 }
 
-fn series(series: QuantitySeries) -> wire::QuantitySeries {
+fn series(series: QuantitySeries, latest: Option<f64>) -> wire::QuantitySeries {
     wire::QuantitySeries {
         labels: pairs(series.labels),
         summary: Some(summary(series.summary)),
         points: series.points.into_iter().map(point).collect(),
+        latest,
     }
 }
 

@@ -1,6 +1,7 @@
 /** Rates, levels and costs for each instance, as the server defines them. */
 
 import type { Annotation } from '../query/annotation';
+import { MIN_COVERAGE, MIN_MEASURED } from '../query/constants';
 import type { ProfileType } from '../query/profile-type';
 import { MINUTE, type Period } from '../query/time';
 import { fields, type Labels, labels, list, number, string } from './decode';
@@ -58,6 +59,16 @@ export interface Series {
   labels: Labels;
   summary: SeriesSummary;
   points: Point[];
+  /** The latest value of a gauge, if it was asked for. A series that has stopped has none. */
+  latest?: number | undefined;
+}
+
+/** An instance that steadily costs more than the others, in the time in which it ran beside them. */
+export interface Outlier extends Period {
+  label: string;
+  name: string;
+  /** Its cost, divided by the median of the others. */
+  factor: number;
 }
 
 export interface Quantities {
@@ -72,21 +83,17 @@ export interface Quantities {
   rest: Series | undefined;
   /** The history of a function comes from summaries. */
   isEstimate: boolean;
+  /** Empty unless they were asked for. The most recent is first. */
+  outliers: Outlier[];
 }
 
-/** The server's comparison warns below the same coverage. The newest profiles of a range are always under way. */
-const LEAST_COVERAGE = 0.9;
-
-/** A value of which a smaller part was measured is an estimate. */
-const LEAST_MEASURED = 0.999;
-
 export function isIncomplete({ coverage }: Summary): boolean {
-  return coverage > 0 && coverage < LEAST_COVERAGE;
+  return coverage > 0 && coverage < MIN_COVERAGE;
 }
 
 /** Time without data makes the mean over the range notably lower than that while the series ran. */
 export function countsGaps({ isShortRun, rangeMean, mean }: SeriesSummary): boolean {
-  return !isShortRun && rangeMean < LEAST_COVERAGE * mean;
+  return !isShortRun && rangeMean < MIN_COVERAGE * mean;
 }
 
 /** One profile in a range that is mostly empty, as a file is. It has no course over time, and no halves to compare. */
@@ -107,7 +114,7 @@ export function readSummary(value: unknown): SeriesSummary {
     share: number(s.share),
     amount: number(s.amount),
     measuredAmount: number(s.measuredAmount),
-    isEstimate: number(s.measuredAmount) < LEAST_MEASURED * number(s.amount),
+    isEstimate: number(s.measuredAmount) < MIN_MEASURED * number(s.amount),
     rangeMean: number(s.rangeMean),
     coveredSeconds: number(s.coveredSeconds),
     rangeSeconds: number(s.rangeSeconds),
@@ -135,7 +142,17 @@ function readPoint(value: unknown): Point {
 
 export function readSeries(value: unknown): Series {
   const s = fields(value);
-  return { labels: labels(s.labels), summary: readSummary(s.summary), points: list(s.points, readPoint) };
+  return {
+    labels: labels(s.labels),
+    summary: readSummary(s.summary),
+    points: list(s.points, readPoint),
+    latest: s.latest === undefined ? undefined : number(s.latest),
+  };
+}
+
+export function readOutlier(value: unknown): Outlier {
+  const { label, name, factor, start, end } = fields(value);
+  return { label: string(label), name: string(name), factor: number(factor), start: number(start), end: number(end) };
 }
 
 export function readQuantities(type: ProfileType, value: unknown): Quantities {
@@ -147,5 +164,6 @@ export function readQuantities(type: ProfileType, value: unknown): Quantities {
     totalGroups: number(answer.totalGroups),
     rest: answer.rest ? readSeries(answer.rest) : undefined,
     isEstimate: answer.isEstimate === true,
+    outliers: list(answer.outliers, readOutlier),
   };
 }

@@ -10,7 +10,7 @@ import type { Client } from './client';
 import { type Comparison, readComparison } from './comparison';
 import { fields, type Labels, labels, list, number, string } from './decode';
 import { type Lines, readLines } from './lines';
-import { type Quantities, readQuantities, readSeries, readSummary, type SeriesSummary } from './quantities';
+import { type Quantities, readOutlier, readQuantities, readSummary, type SeriesSummary } from './quantities';
 import { readSandwich, type Sandwich } from './sandwich';
 
 const QUERIER = 'querier.v1.QuerierService/';
@@ -80,6 +80,9 @@ export interface QuantityOptions {
   limit?: number;
   pointsLimit?: number;
   exemplars?: boolean;
+  /** Gives the series of a gauge their latest value. */
+  latest?: boolean;
+  outliers?: boolean;
 }
 
 export interface MergedGraph extends FlameGraph {
@@ -235,8 +238,8 @@ interface GraphOptions {
   maxNodes: number;
   maxFunctions: number;
   origins: boolean;
-  /** Series that come with a weighted graph. The step is in seconds. */
-  groups?: { groupBy: readonly string[]; step: number; limit: number } | undefined;
+  /** The series of a weighted graph in which the server looks for outliers. The step is in seconds. */
+  groups?: { groupBy: readonly string[]; step: number; limit: number; outliers: true } | undefined;
 }
 
 interface CompareOptions {
@@ -292,11 +295,16 @@ export class Querier {
     );
   }
 
-  /** Both are made of one merge. `origins` and `groups` are empty unless they are asked for. */
+  /** Both are made of one merge. `origins` and `outliers` are empty unless they are asked for. */
   async graphAndTable(selection: Selection, options: GraphOptions, signal?: AbortSignal) {
     const merged = await this.merge(selection, { ...options, ...WITH_FILES }, signal);
-    const groups = list(fields(merged.answer.quantity).groups, readSeries);
-    return { graph: graphOf(merged), table: tableOf(merged), origins: list(merged.answer.origins, readOrigin), groups };
+    const outliers = list(fields(merged.answer.quantity).outliers, readOutlier);
+    return {
+      graph: graphOf(merged),
+      table: tableOf(merged),
+      origins: list(merged.answer.origins, readOrigin),
+      outliers,
+    };
   }
 
   /** `origins` is empty unless it is asked for. */
@@ -357,14 +365,16 @@ export class Querier {
   }
 
   async quantities(selection: Selection, options: QuantityOptions, signal?: AbortSignal): Promise<Quantities> {
-    const { step, group, ...others } = options;
+    const { step, group, latest, ...others } = options;
+    const type = typeOf(selection);
     const message = {
       ...select(selection),
       ...others,
       ...(step && { step: step / 1000 }),
       ...(group && { groupBy: [group].flat() }),
+      ...(latest && !type.cumulative && { latest }),
     };
-    return readQuantities(typeOf(selection), await this.ask('SelectQuantities', message, signal));
+    return readQuantities(type, await this.ask('SelectQuantities', message, signal));
   }
 
   async heatmap(selection: Selection, spans: boolean, signal?: AbortSignal): Promise<HeatmapSlot[]> {

@@ -6,9 +6,6 @@ import { type Unit, unitOf } from '../query/units';
 import type * as answers from './answers';
 import type { Client } from './client';
 
-/** The function of a version that is slower in all functions. */
-export const ALL_FUNCTIONS = '(all functions)';
-
 export interface Regression extends answers.Regression, Pick<answers.TrackedRegression, 'acceptedBy'> {
   type: ProfileType;
   /** The unit of `cost` and `growthPerHour`. */

@@ -3,9 +3,10 @@
 import type { Advice } from '../api/answers';
 import { describeAge, describeConfinement, isOpenRegression, NOTICE, shortCause, TOPICS } from '../finding/words';
 import { shortName } from '../flame/names';
+import { GARBAGE_COLLECTION } from '../query/constants';
 import { formatInstant } from '../query/time';
 import { formatShare } from '../query/units';
-import { GARBAGE_COLLECTION, wasteAddress } from '../state/advice';
+import { wasteAddress } from '../state/advice';
 import { countOf } from '../state/chart';
 import { type Finding, regressionAddress } from '../state/regressions';
 import { utc } from '../state/session';

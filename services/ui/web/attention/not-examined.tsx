@@ -3,12 +3,11 @@
 import type { AdviceReport, WatchedServices } from '../api/answers';
 import { type Current, countExamined, type Report } from '../api/regressions';
 import { listServices } from '../components/left-out';
+import { LIMITS_OF_SEARCH } from '../query/constants';
 import { profileType } from '../query/profile-type';
 import { countOf } from '../state/chart';
 
 const MOST_GAPS = 100;
-const LIMITS_OF_SEARCH =
-  'The search can miss a small change, or one in a single instance. It also misses one that a saving beside it offsets, and one that looks like load: most functions grew alike, or a function kept its cost while each instance got less load. Compare shows those.';
 
 function gapsOfStored(services: WatchedServices | undefined): string[] {
   if (!services?.notJudged) return [];

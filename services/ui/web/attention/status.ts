@@ -2,6 +2,7 @@
 
 import { isOutage } from '../api/client';
 import { type Current, countExamined } from '../api/regressions';
+import { JUDGED_HISTORY_MS } from '../query/constants';
 import { formatPeriod, MINUTE, roughly } from '../query/time';
 import type { FleetAdvice } from '../state/advice';
 import type { Analysis } from '../state/analysis';
@@ -12,14 +13,11 @@ import { now } from '../state/time';
 
 const describeUnjudged = (services = 0) => (services > 0 ? `Not judged: ${countOf(services, 'service')}. ` : '');
 
-/** The server judges a service from this age of its first profile on. */
-const LEAST_AGE = 90 * MINUTE;
-
 /** `oldest` is the time of the tenant's first profile. */
 function describeStart(oldest: number | undefined): string | undefined {
-  const wait = oldest ? oldest + LEAST_AGE - now.value : 0;
+  const wait = oldest ? oldest + JUDGED_HISTORY_MS - now.value : 0;
   if (wait <= 0) return undefined;
-  return `Judging starts in about ${roughly(wait)}, when the first profiles are ${LEAST_AGE / MINUTE} minutes old.`;
+  return `Judging starts in about ${roughly(wait)}, when the first profiles are ${JUDGED_HISTORY_MS / MINUTE} minutes old.`;
 }
 
 export function describeStored({ data, error }: Loaded<Current>, oldest: number | undefined): string {

@@ -3,8 +3,9 @@ import type { Advice, AdviceReport } from '../api/answers';
 import { isOutage } from '../api/client';
 import { type Regression, readUnit } from '../api/regressions';
 import { shortName } from '../flame/names';
+import { GARBAGE_COLLECTION } from '../query/constants';
 import { columnUnit, formatShare, formatValue } from '../query/units';
-import { GARBAGE_COLLECTION, stacksAddress, wasteAddress, withoutFound } from '../state/advice';
+import { stacksAddress, wasteAddress, withoutFound } from '../state/advice';
 import { countOf } from '../state/chart';
 import type { Loaded } from '../state/load';
 

@@ -1,5 +1,5 @@
 import type { DeployMark } from '../api/answers';
-import type { Series } from '../api/quantities';
+import type { Outlier } from '../api/quantities';
 import { type Selection, typeFields } from '../api/querier';
 import { FindingLink } from '../finding/link';
 import { lastDeploy, type Version } from '../query/glance';
@@ -45,22 +45,22 @@ interface Props {
   labels: readonly string[];
   deploys: readonly DeployMark[];
   open: readonly Finding[];
-  instances: readonly Series[];
+  /** Those that have come with the graph. */
+  outliers: readonly Outlier[];
 }
 
 /** The version of one service, its open regressions, and an instance that stands out. */
-export function Glance({ labels, selection, choice, type, deploys, open, instances }: Props) {
+export function Glance({ labels, selection, choice, type, deploys, open, outliers }: Props) {
   const whole = { ...typeFields(type), selector: selection.selector, range: selection.range };
   const running = useVersionNames(whole, labels);
   // The deploys are those of the whole service, also if the selection has a filter on the version.
   const isFiltered = ({ versionLabel }: DeployMark) => choice.matchers.some(({ name }) => name === versionLabel);
   const deploy = lastDeploy(deploys.filter((one) => !isFiltered(one) || running.includes(one.version)));
   const version = (deploy || running.length > 0) && { running, deploy };
-  const { label, outliers } = useGraphOutliers(selection, labels, instances);
-  const [outlier] = outliers;
+  const [outlier] = useGraphOutliers(selection, labels, outliers);
   const isOfType = (finding: Finding) => haveOneMeasure(finding.type, type);
   const [first, ...more] = [...open].sort((a, b) => Number(isOfType(b)) - Number(isOfType(a)));
-  const against = (op: '=' | '!=') => writeQuery(withLabel(choice, label, op, outlier?.name ?? ''));
+  const against = ({ label, name }: Outlier, op: '=' | '!=') => writeQuery(withLabel(choice, label, op, name));
   return (
     <ul class="glance" aria-label="Service at a glance">
       {first && (
@@ -80,17 +80,17 @@ export function Glance({ labels, selection, choice, type, deploys, open, instanc
             class="clip clip-start"
             href={href('diff', {
               ...carriedParams(),
-              query: against('='),
-              leftQuery: against('!='),
+              query: against(outlier, '='),
+              leftQuery: against(outlier, '!='),
               against: SAME,
               from: String(outlier.start),
               until: String(outlier.end),
             })}
             data-page
-            title={`This ${label} needs more than the others. Compare them`}
+            title={`This ${outlier.label} needs more than the others. Compare them`}
           >
             <bdi>
-              {label} {outlier.name}
+              {outlier.label} {outlier.name}
             </bdi>
           </a>
         </li>

@@ -2,11 +2,11 @@ import type { ComponentChildren } from 'preact';
 import { useEffect } from 'preact/hooks';
 import { missing } from '../api/client';
 import { markedTitle } from '../api/marks';
-import { isIncomplete, isOneProfile, type Series, type SeriesSummary } from '../api/quantities';
-import { isRequest, type MergedGraph, narrowsStacks, type Selection } from '../api/querier';
+import { isIncomplete, isOneProfile, type Outlier, type SeriesSummary } from '../api/quantities';
+import type { MergedGraph, Selection } from '../api/querier';
 import { isEmpty } from '../flame/graph';
 import type { CodeOf } from '../flame/kinds';
-import { withIdleMark } from '../query/idle';
+import { MAX_MISPLACED_SHARE } from '../query/constants';
 import { includesWaiting, type ProfileType, shortTypeOf } from '../query/profile-type';
 import { formatNanos, formatRate, formatShare, formatValue } from '../query/units';
 import { instancesWithGraph } from '../state/glance';
@@ -15,7 +15,6 @@ import { useLoad } from '../state/load';
 import { location, set } from '../state/location';
 import { defaultNodes, isNamedRun, look } from '../state/look';
 import { formatPath } from '../state/path';
-import { readQuery } from '../state/selection';
 import { querier } from '../state/session';
 import { Estimate } from './estimate';
 import { ExportMenu } from './export-menu';
@@ -30,8 +29,6 @@ import { hasSums, Sums, unitOfValues } from './sums';
 import { UnnamedFrames } from './unnamed-frames';
 
 const NODES = [1024, 8192, 16384, 65536, 262144];
-/** A smaller part of a graph may be attributed to wrong stacks without a note. */
-const NOTABLE_ERROR = 0.02;
 
 interface Props {
   selection: Selection;
@@ -39,14 +36,12 @@ interface Props {
   type: ProfileType;
   /** The name of the graph, for labels and file names. */
   name: string;
-  /** The ids of all types of the service. They tell its profiler. */
-  typesOfService?: readonly string[];
   /** The name of the card. */
   title?: string;
   /** False where the page already has the sum. */
   headline?: boolean;
-  /** Follows the headline. It gets the series of the instances, which come with the graph. */
-  glance?: ((instances: readonly Series[]) => ComponentChildren) | undefined;
+  /** Follows the headline. It gets the outliers, which come with the graph. */
+  glance?: ((outliers: readonly Outlier[]) => ComponentChildren) | undefined;
   /** Stands above the own code and the table. */
   findings?: ComponentChildren;
   /** Replaces the own code in the line above the graph. */
@@ -58,10 +53,6 @@ interface Props {
   /** Gets the sender's own title for the type, if it has one. */
   onTitle?(title: string | undefined): void;
 }
-
-/** A label can select a part of each process, such as an endpoint. */
-const isWhole = (selection: Selection) =>
-  !narrowsStacks(selection) && !isRequest(selection) && readQuery(selection.selector).matchers.length === 0;
 
 const isOfRun = ({ summary }: MergedGraph, selection: Selection) =>
   summary !== undefined && !selection.profiles?.length && (summary.isShortRun || isOneProfile(summary) || isNamedRun());
@@ -130,7 +121,6 @@ export function GraphCard({
   question,
   type,
   name,
-  typesOfService = [],
   title: cardTitle = 'Flame graph',
   headline = true,
   glance,
@@ -149,9 +139,9 @@ export function GraphCard({
       origins: comesWithGraph(selection),
       groups: glance && instancesWithGraph(selection),
     };
-    const { graph, table, origins, groups } = await querier.graphAndTable(selection, options, signal);
+    const { graph, table, origins, outliers } = await querier.graphAndTable(selection, options, signal);
     const kinds = origins.length > 0 ? kindsOf(origins) : undefined;
-    return { graph, table, groups, kinds, shown: selection, lacks: missing.get(signal) };
+    return { graph, table, outliers, kinds, shown: selection, lacks: missing.get(signal) };
   });
   const withoutKinds = answer.stale || answer.data?.kinds ? undefined : answer.data?.graph;
   const laterKinds = useKinds([answer.data?.shown ?? selection], withoutKinds);
@@ -171,20 +161,16 @@ export function GraphCard({
   return (
     <section class="card" aria-label={cardTitle}>
       <Answer of={answer}>
-        {({ graph, table, groups, shown, lacks }) =>
+        {({ graph, table, outliers, shown, lacks }) =>
           empty && isEmpty(graph) ? (
             empty
           ) : (
             <>
               <header class="card-head">
                 {headline && <Headline graph={graph} type={type} selection={shown} />}
-                <Marks
-                  of={[
-                    graph.summary && isWhole(shown) ? withIdleMark(graph.summary, type, typesOfService) : graph.summary,
-                  ]}
-                />
-                {glance?.(groups)}
-                {graph.weightError > NOTABLE_ERROR && (
+                <Marks of={[graph.summary]} />
+                {glance?.(outliers)}
+                {graph.weightError > MAX_MISPLACED_SHARE && (
                   <span class="warning">Up to {formatShare(graph.weightError, 1)} may belong to other stacks.</span>
                 )}
               </header>

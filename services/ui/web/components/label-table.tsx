@@ -1,8 +1,7 @@
 import type { ComponentChildren } from 'preact';
-import { countsGaps, isIncomplete } from '../api/quantities';
-import type { Outlier } from '../query/glance';
-import { addsUp, formatRunningTime, latestOf, latestWords } from '../query/lead';
-import { capitalised, formatChange, formatShare, formatValue, rateUnit, tableUnit } from '../query/units';
+import { countsGaps, isIncomplete, type Outlier } from '../api/quantities';
+import { addsUp, formatRunningTime } from '../query/lead';
+import { formatChange, formatShare, formatValue, rateUnit, tableUnit } from '../query/units';
 import type { Line, SelectionChart } from '../state/chart';
 import { href } from '../state/location';
 import { type Choice, carriedParams, withLabel, writeQuery } from '../state/selection';
@@ -58,8 +57,7 @@ export function LabelTable({ chart, choice, drawn, outliers }: Props) {
   const { lines, rest, total, type, group } = chart;
   const colors = colorsOf(lines.slice(0, drawn));
   const periodLeads = addsUp(group);
-  // Only the values with a line have steps, and so a latest value.
-  const lead = !type.cumulative && lines.length <= drawn ? 'latest' : periodLeads ? 'mean' : 'running';
+  const lead = !type.cumulative ? 'latest' : periodLeads ? 'mean' : 'running';
   const numeric = (
     id: string,
     title: string,
@@ -113,9 +111,7 @@ export function LabelTable({ chart, choice, drawn, outliers }: Props) {
         </span>
       ),
     },
-    ...(type.cumulative
-      ? []
-      : [mean('latest', capitalised(latestWords(chart.range.step)), (line) => latestOf(line) ?? -1)]),
+    ...(type.cumulative ? [] : [mean('latest', 'Latest', (line) => line.latest ?? -1)]),
     ...(periodLeads ? [] : [mean('running', 'While it ran', (line) => line.summary.mean)]),
     mean('mean', 'Over the period', (line) => line.summary.rangeMean),
     numeric('share', 'Share of the period', (line) => line.summary.share, share),

@@ -1,5 +1,5 @@
 import { countsGaps } from '../api/quantities';
-import { addsUp, formatRunningTime, latestWords, leadOf } from '../query/lead';
+import { addsUp, formatRunningTime, leadOf } from '../query/lead';
 import { columnUnit, formatShare, rateUnit } from '../query/units';
 import type { Chart, Line } from '../state/chart';
 import { location, set } from '../state/location';
@@ -19,7 +19,7 @@ export function Swatch({ color }: { color: string | undefined }) {
 export function Legend({ chart }: { chart: Chart }) {
   const { lines, rest, type, group } = chart;
   const colors = colorsOf(lines);
-  const lead = (line: Line) => leadOf(line, type, group);
+  const lead = (line: Line) => leadOf(line, group);
   const all = rest ? [...lines, rest] : lines;
   const unit = columnUnit(rateUnit(type), all.filter(({ summary }) => !summary.isShortRun).map(lead));
   // The share of the period would contradict a rate that is of a part of it.
@@ -38,7 +38,7 @@ export function Legend({ chart }: { chart: Chart }) {
       </span>{' '}
       <span class="quiet">
         <Listed summary={line.summary} type={type} unit={unit} value={lead(line)} />
-        {!type.cumulative && ` ${latestWords(chart.range.step)}`} · {note(line)}
+        {!type.cumulative && (line.latest === undefined ? ' on average' : ' latest')} · {note(line)}
       </span>
       {group === 'service_name' && <WhileItRan summary={line.summary} type={type} />}
     </>

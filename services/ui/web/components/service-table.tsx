@@ -1,6 +1,7 @@
 import type { ComponentChildren } from 'preact';
 import { markedTitle } from '../api/marks';
 import { isIncomplete, type Series } from '../api/quantities';
+import { MAX_INSTANCE_RATIO } from '../query/constants';
 import type { Version } from '../query/glance';
 import { formatTotal, leadOf } from '../query/lead';
 import type { ProfileType } from '../query/profile-type';
@@ -19,8 +20,6 @@ import { Marks } from './marks';
 import { formatInstances, formatScaling } from './side-summary';
 import { Sparkline } from './sparkline';
 
-/** The number of instances is mentioned if it changed by more than this part. */
-const NOTABLE_INSTANCES = 0.1;
 const ROWS_AT_ONCE = 100;
 
 function address(page: 'explore' | 'diff', service: string, type: string, { matchers }: Overview, others = {}) {
@@ -48,7 +47,7 @@ function Change({ row, overview }: { row: Row; overview: Overview }) {
   if (!yesterday) return null;
   const { mean, instances } = today.summary;
   const text = formatChange(yesterday.mean, mean);
-  const scaled = Math.abs(instances / yesterday.instances - 1) > NOTABLE_INSTANCES;
+  const scaled = Math.max(instances / yesterday.instances, yesterday.instances / instances) > MAX_INSTANCE_RATIO;
   const notes = [
     ...(scaled ? [formatScaling(yesterday.instances, instances)] : []),
     ...(isIncomplete(yesterday) ? ['baseline incomplete'] : []),
@@ -74,8 +73,9 @@ function columnsOf({ rows, types, memoryType }: Overview) {
 
 /** The series of a row in a column. A service that has stopped has no latest value. */
 function seriesOf(row: Row, type: ProfileType, { memoryType }: Overview): Series | undefined {
-  if (!type.cumulative && row.trend === 'silent') return undefined;
-  return type === memoryType ? row.memory : row.columns.get(type);
+  const series = type === memoryType ? row.memory : row.columns.get(type);
+  const hasStopped = row.trend === 'silent' || series?.latest === undefined;
+  return !type.cumulative && hasStopped ? undefined : series;
 }
 
 /** The sums of the columns. */
@@ -107,7 +107,7 @@ function costColumn(
   overview: Overview,
   wrap: (value: ComponentChildren, row: Row) => ComponentChildren,
 ): Omit<Column<Row>, 'id'> {
-  const lead = (series: Series) => leadOf(series, type, 'service_name');
+  const lead = (series: Series) => leadOf(series, 'service_name');
   const all = rows.flatMap((row) => seriesOf(row, type, overview) ?? []);
   const unit = tableUnit(rateUnit(type), all.filter(({ summary }) => !summary.isShortRun).map(lead));
   const title = markedTitle(all.map(({ summary }) => summary)) ?? type.title;

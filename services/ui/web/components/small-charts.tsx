@@ -23,7 +23,7 @@ interface ChartProps {
 function SmallChart({ selection, group, onSingle }: ChartProps) {
   const chart = useLoad(
     `${tenant.value} small ${group} ${JSON.stringify(selection)}`,
-    (signal) => loadChart(selection, { group, limit: LINES }, signal),
+    (signal) => loadChart(selection, { group, limit: LINES, latest: true }, signal),
     selection.type,
   );
   const { data } = chart;

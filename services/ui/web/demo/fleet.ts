@@ -1,10 +1,8 @@
 /** Tells the profiles of the demo from others. */
 
+import { DEMO_LABEL } from '../query/constants';
 import { formatSelector } from '../query/selector';
 import { MINUTE } from '../query/time';
-
-/** Each profile of the demo has this label. The value is the id that the server has given to the demo. */
-export const DEMO_LABEL = 'flamestore_demo';
 
 export const DEMO_LENGTH = 40 * MINUTE;
 

@@ -3,9 +3,10 @@
 import { ApiError, type Client, fallBackTo } from '../api/client';
 import { type Demo, finishDemo, removeDemo, startDemo } from '../api/demo';
 import { Querier } from '../api/querier';
+import { DEMO_LABEL } from '../query/constants';
 import { formatSelector } from '../query/selector';
 import { formatDuration, grid, MINUTE, parseDuration, roughly } from '../query/time';
-import { DEMO_LABEL, DEMO_LENGTH } from './fleet';
+import { DEMO_LENGTH } from './fleet';
 import { decode, encode, RECORDING, type Recording, type Series } from './recording';
 
 /** The oldest profile must still be accepted when it arrives, also if the clocks differ a little. */

@@ -1,8 +1,9 @@
 /** The figures behind a finding. */
 
-import { ALL_FUNCTIONS, type Regression } from '../api/regressions';
+import type { Regression } from '../api/regressions';
 import { Facts } from '../components/facts';
 import { FunctionLink } from '../components/function-name';
+import { ALL_FUNCTIONS } from '../query/constants';
 import { formatInstant } from '../query/time';
 import { formatChange, formatShare, formatSides, formatValue } from '../query/units';
 import { countOf } from '../state/chart';

@@ -1,6 +1,6 @@
 import { ownLabel } from '../api/place';
-import { ALL_FUNCTIONS } from '../api/regressions';
 import { shortLabel } from '../flame/names';
+import { ALL_FUNCTIONS } from '../query/constants';
 import { type Finding, regressionAddress } from '../state/regressions';
 import { TOPICS, toneOfFindings } from './words';
 

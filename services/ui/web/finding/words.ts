@@ -1,8 +1,7 @@
 /** The words around a finding. Its sentence and its size come from the server, and are shown as they are. */
 
 import type { Topic } from '../api/answers';
-import { ownLabel } from '../api/place';
-import { ownFunction, type Regression } from '../api/regressions';
+import type { Regression } from '../api/regressions';
 import { shortName } from '../flame/names';
 import { roughly } from '../query/time';
 import { countOf } from '../state/chart';
@@ -20,13 +19,10 @@ export const TOPICS: Record<Topic, string> = {
 /** A longer name loses its package, which would fill the line. */
 const LONGEST_NAME = 50;
 
-/** The server's words for the cause, with long names shortened, and with the file of a function that has namesakes. */
-export function shortCause(regression: Regression): string {
-  const { cause = '', caller = '', call = '', function: name } = regression;
-  const own = ownFunction(regression);
-  const labelled = cause.startsWith(`${own} `) ? ownLabel(name, regression) + cause.slice(own.length) : cause;
+/** The server's words for the cause, with long names shortened. */
+export function shortCause({ cause = '', caller = '', call = '', function: name }: Regression): string {
   const long = [caller, call, name].filter((one) => one.length > LONGEST_NAME);
-  return long.reduce((text, one) => text.replace(one, () => shortName(one)), labelled);
+  return long.reduce((text, one) => text.replace(one, () => shortName(one)), cause);
 }
 
 /** Only these have the colour of a regression. */

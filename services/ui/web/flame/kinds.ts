@@ -1,5 +1,6 @@
 /** The kinds of code, which the server tells for each function. */
 
+import { PROFILING } from '../query/constants';
 import table from '../query/types.json' with { type: 'json' };
 import { type FlameGraph, TRUNCATED } from './graph';
 import type { Tree } from './layout';
@@ -34,9 +35,6 @@ export type CodeOf = (frame: string) => Code | undefined;
 
 /** Stands for the stacks that have no own code. */
 export const OUTSIDE = 'outside own code';
-
-/** Stands for the stacks in which a profiler records, serves or uploads profiles. */
-export const PROFILING = 'profiling';
 
 /** Whether a frame of `ownCode` stands for stacks, and not for a function. */
 export const isBesideOwnCode = (name: string): boolean => name === OUTSIDE || name === PROFILING;

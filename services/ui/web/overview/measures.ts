@@ -1,5 +1,6 @@
 /** The measures of the overview, and the settings with which profilers send them. */
 
+import { RECORDER_SCOPE } from '../query/constants';
 import { haveOneMeasure, type ProfileType, shortTypeOf, typesWithSums } from '../query/profile-type';
 
 /** The value of the label `otel.scope.name` that each profiler sends. */
@@ -8,7 +9,7 @@ export const PROFILERS = [
   { name: 'Java', scope: 'com.grafana.pyroscope/java' },
   { name: 'Python', scope: 'com.grafana.pyroscope/python' },
   { name: 'Node.js', scope: 'com.grafana.pyroscope/nodejs' },
-  { name: 'flamectl record', scope: 'flamectl/record' },
+  { name: 'flamectl record', scope: RECORDER_SCOPE },
 ] as const;
 export type Profiler = (typeof PROFILERS)[number]['name'];
 

@@ -1,6 +1,7 @@
 import { Answer } from '../components/notices';
 import { Popover } from '../components/popover';
 import { SendLink } from '../components/send-profiles';
+import { SCOPE_LABELS } from '../query/constants';
 import type { Range } from '../query/time';
 import { useLoad } from '../state/load';
 import { querier, tenant } from '../state/session';
@@ -38,7 +39,7 @@ function SettingsOf({ profiler, missing }: { profiler: Profiler; missing: readon
 /** The settings of the service's own profiler, or of all if its labels name none. */
 function Settings({ missing, selector, range }: Props) {
   const profilers = useLoad(`${tenant.value} ${selector}`, async (signal) => {
-    const senders = await querier.labelSets(['otel.scope.name', 'otel_scope_name'], range, [selector], signal);
+    const senders = await querier.labelSets(SCOPE_LABELS, range, [selector], signal);
     const known = PROFILERS.filter(({ scope }) => senders.some((labels) => Object.values(labels).includes(scope)));
     return known.length > 0 ? known : PROFILERS.filter(({ name }) => missing.some(({ settings }) => settings[name]));
   });

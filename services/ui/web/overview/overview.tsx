@@ -3,7 +3,6 @@ import { markedTitle } from '../api/marks';
 import type { Point } from '../api/quantities';
 import { type Selection, typeOf } from '../api/querier';
 import type { Regression } from '../api/regressions';
-import { latestOf, latestWords } from '../query/lead';
 import { countsIdleThreads, haveOneMeasure, includesWaiting, measureOf, type ProfileType } from '../query/profile-type';
 import { formatSelector } from '../query/selector';
 import { HOUR, type Range } from '../query/time';
@@ -45,13 +44,12 @@ async function loadTotal(selection: Selection, signal: AbortSignal) {
   const { start, end } = selection.range;
   const hidesIdle = countsIdleThreads(typeOf(selection)) && end - start <= LONGEST_FILTERED;
   const own = hidesIdle ? await loadOwnStacks([selection], signal) : null;
-  return { ...(await loadChart(withOwnStacks(selection, own), {}, signal)), isOwnCode: own !== null };
+  return { ...(await loadChart(withOwnStacks(selection, own), { latest: true }, signal)), isOwnCode: own !== null };
 }
 
 /** Asks nothing without a type. `timeline` is the range of the timeline. */
 function useTotal(choice: Choice, type: ProfileType | undefined, timeline: Range) {
-  // A gauge keeps the steps of the timeline, so that its latest value stays the same when it is chosen.
-  const range = type?.cumulative ? coarser(timeline) : timeline;
+  const range = coarser(timeline);
   const selection = type && selectionOf(choice, type, range);
   return useLoad(
     selection && JSON.stringify(range),
@@ -79,8 +77,7 @@ interface TypeProps extends OverviewProps {
 function TypeTile({ choice, range, open, type, total: given, axis }: TypeProps) {
   const own = useTotal(choice, given ? undefined : type, range);
   const total = given ?? own;
-  const latest = total.data && !type.cumulative ? latestOf(total.data.total) : undefined;
-  const { points = [], summary } = total.data?.total ?? {};
+  const { points = [], summary, latest } = total.data?.total ?? {};
   const unit = { ...rateUnit(type), isEstimate: summary?.isEstimate };
   // A tile has no room for "a minute".
   const format = (value: number) => formatValue(value, includesWaiting(type) ? columnUnit(unit, [value]) : unit);
@@ -94,7 +91,7 @@ function TypeTile({ choice, range, open, type, total: given, axis }: TypeProps) 
   return (
     <Tile
       title={markedTitle([summary]) ?? measureOf(type)}
-      note={total.data?.isOwnCode ? 'in own code' : latest === undefined ? undefined : latestWords(range.step)}
+      note={total.data?.isOwnCode ? 'in own code' : latest === undefined ? undefined : 'latest'}
       link={href(location.value.page, params)}
       isBusy={total.loading}
       points={points}

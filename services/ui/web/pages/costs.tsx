@@ -15,6 +15,7 @@ import { RangePicker } from '../components/range-picker';
 import { Segments } from '../components/segments';
 import { FunctionChip } from '../components/stack-filters';
 import { shortName } from '../flame/names';
+import { MIN_SECONDS_FOR_PRICE, MIN_SHARE_OF_RANGE } from '../query/constants';
 import { profileType } from '../query/profile-type';
 import { formatSelector, isFullType } from '../query/selector';
 import type { Period } from '../query/time';
@@ -26,8 +27,6 @@ import { client, tenant } from '../state/session';
 import { resolved } from '../state/time';
 
 const MOST_ROWS = 300;
-/** A price for a month from less data than this has a note. */
-const LEAST_SECONDS_FOR_PRICE = 1800;
 const TYPES: [string, string][] = [
   ['cpu', 'CPU time'],
   ['inuse_space', 'Live heap'],
@@ -87,8 +86,8 @@ function Summary({ costs, of, code, range }: SummaryProps) {
   const withoutEarlier = costs.earlierTotal ? 'No cost a week earlier' : 'No profiles a week earlier';
   const { unit, price } = scaleOf(costs, readUnit(costs.unit), isShortRun);
   const isMean = !isShortRun && seconds > 0;
-  const isBrief = isMean && range && seconds * 1000 < (range.end - range.start) / 2;
-  const isGuess = isMean && price && seconds < LEAST_SECONDS_FOR_PRICE;
+  const isBrief = isMean && range && seconds * 1000 < MIN_SHARE_OF_RANGE * (range.end - range.start);
+  const isGuess = isMean && price && seconds < MIN_SECONDS_FOR_PRICE;
   return (
     <header class="card-head">
       <h2 class="totals">

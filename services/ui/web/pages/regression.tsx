@@ -1,6 +1,6 @@
 import type { QueryWindow } from '../api/answers';
 import { ownLabel, withFile } from '../api/place';
-import { ALL_FUNCTIONS, type Regression } from '../api/regressions';
+import type { Regression } from '../api/regressions';
 import { CommitsLink } from '../components/commits-link';
 import {
   DifferenceTable,
@@ -19,6 +19,7 @@ import { Evidence } from '../finding/evidence';
 import { RegressionFacts } from '../finding/facts';
 import { FindingGraph } from '../finding/graph';
 import { AcceptButton, FindingHead } from '../finding/head';
+import { ALL_FUNCTIONS } from '../query/constants';
 import { sumOf } from '../query/profile-type';
 import { isFullType } from '../query/selector';
 import { formatPeriod, grid, HOUR, type Period, type Range } from '../query/time';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { readSummary, type Series } from '../api/quantities';
-import { changedServices, joinedBy, outliersOf, versionOf } from './glance';
+import { changedServices, versionOf } from './glance';
 import { MINUTE } from './time';
 
 /** A series with a value for each minute, from the minute `from` on. */
@@ -47,27 +47,4 @@ test('the newest change of a version is first, and a sidecar is none', () => {
     ['late', [pod('app', '1', 0), pod('app', '2', 10)]],
   ]);
   expect(changedServices(services, ['v'])).toEqual(['late', 'early']);
-});
-
-test('an outlier is above the pods of its own time, and not only once', () => {
-  const pod = (name: string, from: number, values: number[]) => series({ pod: name }, from, values);
-  const all = [
-    pod('old', 0, flat(0.4, 56)),
-    pod('hot', 56, flat(1.5, 4)),
-    pod('spike', 56, [1, 1, 5, 1]),
-    ...['a', 'b'].map((name) => pod(name, 56, flat(1, 4))),
-  ];
-  expect(outliersOf(all, 'pod', MINUTE)).toEqual([{ name: 'hot', factor: 1.5, start: 56 * MINUTE, end: 60 * MINUTE }]);
-  expect(outliersOf([pod('hot', 0, flat(2, 9)), pod('a', 0, flat(1, 9))], 'pod', MINUTE)).toEqual([]);
-});
-
-test('the large process of a pod is no outlier beside the small ones of other pods', () => {
-  const process = (pod: string, instance: string, value: number) => ({
-    labels: { pod, instance },
-    points: [0, 1, 2, 3].map((time) => ({ time, value, instances: 1 })),
-  });
-  const all = ['a', 'b', 'c'].flatMap((pod) => [process(pod, 'main', 1), process(pod, 'helper', 0.1)]);
-  expect(outliersOf(joinedBy(all, 'pod'), 'pod', 1)).toEqual([]);
-  const withLarger = [...all, process('d', 'main', 2.1), process('d', 'helper', 0.1)];
-  expect(outliersOf(joinedBy(withLarger, 'pod'), 'pod', 1)).toEqual([{ name: 'd', factor: 2, start: 0, end: 4 }]);
 });

@@ -1,7 +1,7 @@
-/** What the series of a service tell at a glance: its version, and instances that stand out. */
+/** The versions of a service, as its series tell them. */
 
 import type { DeployMark } from '../api/answers';
-import type { Point, Series } from '../api/quantities';
+import type { Series } from '../api/quantities';
 import { MINUTE } from './time';
 import table from './types.json' with { type: 'json' };
 
@@ -32,7 +32,7 @@ function containerOf({ labels }: Series): string {
 
 /** The versions of each container, the most expensive container first. A sidecar has versions of its own. */
 function versionsByContainer(series: readonly Series[], labels: readonly string[]): Lifetime[][] {
-  const share = (own: Series[]) => sum(own.map(({ summary }) => summary.share));
+  const share = (own: Series[]) => own.reduce((sum, { summary }) => sum + summary.share, 0);
   return [...new Set(series.map(containerOf))]
     .map((name) => series.filter((one) => containerOf(one) === name))
     .sort((a, b) => share(b) - share(a))
@@ -85,71 +85,4 @@ export function versionOf(
     deploys.filter((one) => current.some((own) => own.labels[one.versionLabel] === one.version)),
   );
   return { running: versions.filter(({ last }) => end - last < SAME_TIME).map(({ name }) => name), deploy };
-}
-
-export interface Outlier {
-  name: string;
-  /** Its cost, divided by that of the median of the others. */
-  factor: number;
-  /** The time in which it ran beside them. */
-  start: number;
-  end: number;
-}
-
-const LEAST_FACTOR = 1.2;
-const LEAST_STEPS = 3;
-/** An outlier is above the others by so many standard errors of its steps. */
-const ERRORS = 4;
-
-const sum = (values: readonly number[]) => values.reduce((total, value) => total + value, 0);
-const mean = (values: readonly number[]) => sum(values) / values.length;
-
-function median(values: number[]): number {
-  values.sort((a, b) => a - b);
-  return mean(values.slice((values.length - 1) >> 1, (values.length >> 1) + 1));
-}
-
-/** The points of some series, and their labels. */
-export interface InstanceLoad {
-  labels: Series['labels'];
-  points: readonly Pick<Point, 'time' | 'value' | 'instances'>[];
-}
-
-/** Adds up the series with one value of a label, such as the processes of a pod. */
-export function joinedBy(series: readonly InstanceLoad[], label: string): InstanceLoad[] {
-  const byName = new Map<string, Map<number, InstanceLoad['points'][number]>>();
-  for (const { labels, points } of series) {
-    const name = labels[label] ?? '';
-    const sums = byName.get(name) ?? new Map();
-    byName.set(name, sums);
-    for (const { time, value, instances } of points) {
-      const known = sums.get(time) ?? { value: 0, instances: 0 };
-      sums.set(time, { time, value: known.value + value, instances: known.instances + instances });
-    }
-  }
-  return [...byName].map(([name, sums]) => ({
-    labels: { [label]: name },
-    points: [...sums.values()].sort((a, b) => a.time - b.time),
-  }));
-}
-
-/** The instances that steadily cost more than at least two others of the same steps. The most recent is first. */
-export function outliersOf(series: readonly InstanceLoad[], label: string, step: number): Outlier[] {
-  const costs = series.map(({ points }) => new Map(points.map((one) => [one.time, one.value / (one.instances || 1)])));
-  const outliers = series.flatMap(({ labels }, i): Outlier[] => {
-    const steps = [...(costs[i] ?? [])].flatMap(([time, own]) => {
-      const others = costs.flatMap((other, k) => (k === i ? [] : (other.get(time) ?? [])));
-      return others.length < 2 ? [] : [{ time, own, usual: median(others) }];
-    });
-    const excess = steps.map(({ own, usual }) => own - usual);
-    const above = mean(excess);
-    const usual = mean(steps.map((one) => one.usual));
-    const error = Math.sqrt(mean(excess.map((one) => (one - above) ** 2)) / (steps.length - 1));
-    const name = labels[label];
-    const factor = 1 + above / usual;
-    if (!name || steps.length < LEAST_STEPS || !(usual > 0 && factor >= LEAST_FACTOR && above > ERRORS * error))
-      return [];
-    return [{ name, factor, start: steps[0]?.time ?? 0, end: (steps.at(-1)?.time ?? 0) + step }];
-  });
-  return outliers.sort((a, b) => Math.round((b.end - a.end) / SAME_TIME) || b.factor - a.factor);
 }

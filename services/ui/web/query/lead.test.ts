@@ -1,33 +1,22 @@
 import { expect, test } from 'vitest';
 import { readSummary, type Series } from '../api/quantities';
-import { formatRunningTime, latestOf, latestWords, leadOf } from './lead';
-import { profileType } from './profile-type';
+import { formatRunningTime, leadOf } from './lead';
 
-const CPU = profileType('process_cpu:cpu:nanoseconds:cpu:nanoseconds');
-const HEAP = profileType('memory:inuse_space:bytes:space:bytes');
-
-/** Each step has its value and its number of instances. */
-function series(...steps: [number, number][]): Series {
-  const points = steps.map(([value, instances], time) => ({ time, value, instances, annotations: [], profile: '' }));
-  return { labels: {}, summary: readSummary({ mean: 6, rangeMean: 1 }), points };
-}
+const series = (latest?: number): Series => ({
+  labels: {},
+  summary: readSummary({ mean: 6, rangeMean: 1 }),
+  points: [],
+  latest,
+});
 
 test('a version leads with its rate while it ran, and a service with its mean over the period', () => {
-  expect(leadOf(series([9, 1]), CPU, 'version')).toBe(6);
-  expect(leadOf(series([9, 1]), CPU, 'service_name')).toBe(1);
+  expect(leadOf(series(), 'version')).toBe(6);
+  expect(leadOf(series(), 'service_name')).toBe(1);
 });
 
-test('a gauge leads with its latest value, if the answer has steps', () => {
-  expect(leadOf(series([3, 1], [9, 1]), HEAP, 'pod')).toBe(9);
-  expect(leadOf(series(), HEAP, 'pod')).toBe(6);
-});
-
-test('a last step that lacks instances is not the latest value', () => {
-  expect(latestOf(series([8, 3], [9, 3], [3, 1]))).toBe(9);
-});
-
-test('the mean of a long step is not called the latest value', () => {
-  expect([60_000, 7_200_000].map(latestWords)).toEqual(['latest', 'last 2 h']);
+test('a gauge leads with its latest value, also if that is 0', () => {
+  expect(leadOf(series(9), 'pod')).toBe(9);
+  expect(leadOf(series(0), 'pod')).toBe(0);
 });
 
 test('the running time has the unit of its range', () => {

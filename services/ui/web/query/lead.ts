@@ -2,30 +2,14 @@
 
 import type { Series, SeriesSummary } from '../api/quantities';
 import type { ProfileType } from './profile-type';
-import { MINUTE, roughly } from './time';
 import { formatRate, formatValue } from './units';
 
 /** The values of these labels are parts of a bill. Others, such as versions and pods, are compared with each other. */
 export const addsUp = (label: string) => label === 'service_name' || label === 'span_name';
 
-/** The mean of a longer step is not the latest value. */
-const LONGEST_LATEST_STEP = 2 * MINUTE;
-
-/** The words for the value of the last step. */
-export const latestWords = (step: number) => (step > LONGEST_LATEST_STEP ? `last ${roughly(step)}` : 'latest');
-
-/** The value of the last step, if the series has steps. */
-export function latestOf({ points }: Series): number | undefined {
-  const [before, last] = [points.at(-2), points.at(-1)];
-  // Instances send at different moments, so a short last step may lack some.
-  const isShort = before && last && last.time - before.time <= LONGEST_LATEST_STEP;
-  return isShort && last.instances < before.instances ? before.value : last?.value;
-}
-
 /** The latest value of a gauge. Otherwise the mean: over the period if the rows add up, and else while the row ran. */
-export function leadOf(series: Series, type: ProfileType, label: string): number {
-  const { mean, rangeMean } = series.summary;
-  return (type.cumulative ? undefined : latestOf(series)) ?? (addsUp(label) ? rangeMean : mean);
+export function leadOf({ latest, summary }: Series, label: string): number {
+  return latest ?? (addsUp(label) ? summary.rangeMean : summary.mean);
 }
 
 /** The rows of services together: the sum of their leading figures, or of their amounts if all are short runs. */
@@ -36,7 +20,7 @@ export function formatTotal(rows: readonly Series[], type: ProfileType): string 
     const amount = sum(({ summary }) => summary.amount);
     return formatValue(amount, { ...type.unit, isEstimate });
   }
-  const lead = sum((row) => leadOf(row, type, 'service_name'));
+  const lead = sum((row) => leadOf(row, 'service_name'));
   return formatRate(lead, type, isEstimate);
 }
 

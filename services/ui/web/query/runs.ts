@@ -1,9 +1,8 @@
 /** Finds the runs of a program that starts and ends, such as a recorded command. */
 
-import { MINUTE, type Period } from './time';
+import { MAX_GAP_MS } from './constants';
+import type { Period } from './time';
 
-/** The server counts a shorter pause as idle time, which would lower the rate of a run beside it. */
-const LONGEST_IDLE = 15 * MINUTE;
 const SECOND = 1000;
 
 /** The stretches of consecutive steps. `times` are the starts of the steps that have data, in order. */
@@ -19,7 +18,8 @@ export function runsOf(times: readonly number[], step: number): Period[] {
 
 /** The time beside a run that its period gets. A period of more than twice its length tells the server that the run has ended. */
 function marginOf({ start, end }: Period, pause: number): number {
-  return Math.floor(Math.min(pause / 2, pause > LONGEST_IDLE ? 2 * (end - start) + SECOND : SECOND));
+  // The server counts a short pause as idle time, which would lower the rate of a run beside it.
+  return Math.floor(Math.min(pause / 2, pause > MAX_GAP_MS ? 2 * (end - start) + SECOND : SECOND));
 }
 
 /** Between two idle times, the server cannot tell that a run has ended. In periods of one length, rates differ as amounts do. */
@@ -35,7 +35,7 @@ export function lastTwoRuns(runs: readonly Period[], range: Period): { left: Per
   const [older, before, last] = [runs.at(-3), runs.at(-2), runs.at(-1)];
   if (!before || !last) return undefined;
   const pause = last.start - before.end;
-  if (older && Math.max(pause, before.start - older.end) <= LONGEST_IDLE) return ofOneLength(older, before, last);
+  if (older && Math.max(pause, before.start - older.end) <= MAX_GAP_MS) return ofOneLength(older, before, last);
   const start = before.start - marginOf(before, older ? before.start - older.end : Infinity);
   return {
     left: { start: Math.max(range.start, start), end: before.end + marginOf(before, pause) },

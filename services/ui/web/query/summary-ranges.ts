@@ -3,11 +3,9 @@
  * and day. The server reads any other part from blocks, where some minutes can cost as much as their whole day.
  */
 
+import { FEW_SERVICES, SHORTEST_SUMMARY_MS } from './constants';
 import { DAY, HOUR, MINUTE, type Period, type Range } from './time';
 
-const FIVE_MINUTES = 5 * MINUTE;
-/** With more services, the server has summaries of five minutes. */
-const FEW_SERVICES = 100;
 /** From this length, a part of an hour at each end matters little. */
 const MANY_HOURS = 12 * HOUR;
 
@@ -17,7 +15,7 @@ const ceil = (time: number, unit: number) => Math.ceil(time / unit) * unit;
 /** Long steps start at whole minutes. The range keeps its length, in whole steps. */
 export function rangeOfTimeline(range: Range): Range {
   const { step } = range;
-  if (step < FIVE_MINUTES) return range;
+  if (step < SHORTEST_SUMMARY_MS) return range;
   const end = ceil(range.end, MINUTE);
   return { start: end - ceil(range.end - range.start, step), end, step };
 }
@@ -41,7 +39,7 @@ export function rangeOfKinds({ start, end }: Period): Period {
  */
 export function rangeOfAdvice({ start, end }: Period, services: number, now: number): Period {
   const length = end - start;
-  const unit = services > FEW_SERVICES && length >= 2 * FIVE_MINUTES ? FIVE_MINUTES : 1;
+  const unit = services > FEW_SERVICES && length >= 2 * SHORTEST_SUMMARY_MS ? SHORTEST_SUMMARY_MS : 1;
   if (length < MANY_HOURS || (end < now && services <= FEW_SERVICES))
     return { start: floor(start, unit), end: floor(end, unit) };
   return { start: ceil(start, HOUR), end: end < now ? floor(end, HOUR) : ceil(end, HOUR) };

@@ -1,7 +1,7 @@
 /** Sorts the changes of services into those worth a look and the others. */
 
 import type { Point, Series, SeriesSummary } from '../api/quantities';
-import { MINUTE } from './time';
+import { USUAL_DURATION_MS } from './constants';
 
 export type Trend = 'grew' | 'shrank' | 'usual' | 'silent' | 'unknown';
 
@@ -9,8 +9,8 @@ export type Trend = 'grew' | 'shrank' | 'usual' | 'silent' | 'unknown';
 const LEAST_CHANGE = 0.05;
 /** Changes within so many standard errors are usual. */
 const ERRORS = 3;
-/** A service is silent after this time without data, and after so many of its own intervals. */
-const [LEAST_SILENCE, MISSED_PROFILES] = [5 * MINUTE, 3];
+/** A service is silent after so many of its own intervals without data, and after the usual duration of any profile. */
+const MISSED_PROFILES = 3;
 
 /**
  * The standard error of the total cost. It is estimated from the differences between neighbouring steps,
@@ -25,7 +25,7 @@ function standardError(points: readonly Point[]): number {
 
 function isSilent({ firstTime, lastTime, profiles, instances }: SeriesSummary, until: number): boolean {
   const interval = (lastTime - firstTime) / Math.max(1, profiles / (instances || 1));
-  return until - lastTime > Math.max(LEAST_SILENCE, MISSED_PROFILES * interval);
+  return until - lastTime > Math.max(USUAL_DURATION_MS, MISSED_PROFILES * interval);
 }
 
 /** Compares the total cost with that of a baseline. `until` is the latest time that can have data. */

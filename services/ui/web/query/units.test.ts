@@ -47,7 +47,6 @@ test.each([
   ['gb GB gbyte gigabytes', '1.46 TiB'],
   ['tb TB tbyte terabytes', '1.46 PiB'],
   ['pb PB pbyte petabytes', '1500 PiB'],
-  ['milligcu', '1.5'],
   ['count samples objects cycles gcu constructor', '1.5 k'],
 ])('1,500 %s are %s', (aliases, shown) => {
   for (const alias of aliases.split(' ')) expect(formatValue(1500, unitOf(alias)), alias).toBe(shown);

@@ -1,6 +1,7 @@
 /** Numbers with their units. */
 
 import type { Price } from '../api/answers';
+import { BYTE_UNITS, TIME_UNITS } from './constants';
 import type { ProfileType } from './profile-type';
 
 /** The meaning of a number that the server sends. */
@@ -25,36 +26,14 @@ interface Scale {
   isInHead?: boolean;
 }
 
-/** The units of pprof with their aliases, and the binary prefixes. As in pprof, a kilobyte has 1,024 bytes. */
-const UNITS: readonly (readonly [Unit['kind'], number, string])[] = [
-  ['time', 1, 'ns nanosecond lock_nanosecond'],
-  ['time', 1e3, 'us µs μs microsecond'],
-  ['time', 1e6, 'ms millisecond'],
-  ['time', 1e9, 's sec second'],
-  ['time', 60e9, 'min minute'],
-  ['time', 3600e9, 'hr hour'],
-  ['time', 86400e9, 'day'],
-  ['bytes', 1, 'b byte'],
-  ['bytes', 2 ** 10, 'kb kib kbyte kilobyte'],
-  ['bytes', 2 ** 20, 'mb mib mbyte megabyte'],
-  ['bytes', 2 ** 30, 'gb gib gbyte gigabyte'],
-  ['bytes', 2 ** 40, 'tb tib tbyte terabyte'],
-  ['bytes', 2 ** 50, 'pb pib pbyte petabyte'],
-  ['count', 1e-9, 'nanogcu'],
-  ['count', 1e-6, 'microgcu'],
-  ['count', 1e-3, 'milligcu'],
-  ['count', 1e3, 'kilogcu'],
-  ['count', 1e6, 'megagcu'],
-  ['count', 1e9, 'gigagcu'],
-  ['count', 1e12, 'teragcu'],
-  ['count', 1e15, 'petagcu'],
-];
-
-const BY_ALIAS = new Map(
-  UNITS.flatMap(([kind, factor, aliases]) =>
+function byAlias(kind: Unit['kind'], factors: Record<string, number>): [string, Unit][] {
+  return Object.entries(factors).flatMap(([aliases, factor]) =>
     aliases.split(' ').map((alias): [string, Unit] => [alias, { kind, factor }]),
-  ),
-);
+  );
+}
+
+/** Pyroscope's metadata of a rendered graph has its own name for the time of locks. */
+const BY_ALIAS = new Map([...byAlias('time', { ...TIME_UNITS, lock_nanosecond: 1 }), ...byAlias('bytes', BYTE_UNITS)]);
 const COUNT: Unit = { kind: 'count', factor: 1 };
 
 /** The unit that a profile names, in any case, singular or plural. An unknown unit is a count. */

@@ -1,5 +1,5 @@
 import type { DeployMark } from '../api/answers';
-import type { Series } from '../api/quantities';
+import type { Outlier } from '../api/quantities';
 import { narrowsStacks, type Selection } from '../api/querier';
 import { ServiceAdvice } from '../components/advice';
 import { Glance } from '../components/glance';
@@ -47,8 +47,8 @@ export function StacksTab({ tab, selection, isSingle, choice, type, services, on
   const growth = isWhole && choice.service !== '' && !type.cumulative && (
     <GrowthByFunction selection={selection} unit={type.unit} leaks={choice.matchers.length > 0 ? [] : leaks} />
   );
-  const glance = (instances: readonly Series[]) => (
-    <Glance {...known} selection={selection} choice={choice} type={type} instances={instances} />
+  const glance = (outliers: readonly Outlier[]) => (
+    <Glance {...known} selection={selection} choice={choice} type={type} outliers={outliers} />
   );
   return (
     <>
@@ -73,7 +73,6 @@ export function StacksTab({ tab, selection, isSingle, choice, type, services, on
           question={question}
           type={type}
           name={choice.service || 'all services'}
-          typesOfService={services?.get(choice.service) ?? []}
           onTitle={onTitle}
           findings={
             growth || (hasAdvice && <ServiceAdvice of={advice} withService={!choice.service} open={known.open} />)

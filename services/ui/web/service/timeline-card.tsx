@@ -11,7 +11,6 @@ import { Segments } from '../components/segments';
 import { Timeline } from '../components/timeline';
 import { countFindings, startOfRegressions, toneOfFindings } from '../finding/words';
 import { shortLabel } from '../flame/names';
-import { latestOf, latestWords } from '../query/lead';
 import { haveOneMeasure, type ProfileType } from '../query/profile-type';
 import type { Period } from '../query/time';
 import { formatRate } from '../query/units';
@@ -132,7 +131,7 @@ function Rates({ selection, chart, labels, chosenTime, deploys, open: findings }
 /** The chosen measure over time: as rates, or as a distribution of single profiles or spans. */
 export function TimelineCard(props: Props) {
   const { selection, chart, type, of, labels } = props;
-  const latest = chart.data && !type.cumulative ? latestOf(chart.data.total) : undefined;
+  const latest = chart.data?.total.latest;
   const { params } = location.value;
   const group = params.get('group') ?? '';
   const kind = (labels && (['profiles', 'spans'] as const).find((one) => one === params.get('chart'))) ?? 'rate';
@@ -147,7 +146,7 @@ export function TimelineCard(props: Props) {
           </span>
           {latest !== undefined && (
             <span class="latest">
-              <b>{formatRate(latest, type)}</b> <span class="quiet">{latestWords(chart.data?.range.step ?? 0)}</span>
+              <b>{formatRate(latest, type)}</b> <span class="quiet">latest</span>
             </span>
           )}
           {open.length > 0 && (

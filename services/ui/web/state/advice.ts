@@ -4,17 +4,13 @@ import { useState } from 'preact/hooks';
 import { loadAdvice } from '../api/advice';
 import type { Advice, AdviceReport } from '../api/answers';
 import { ownFunction, type Regression } from '../api/regressions';
+import { GARBAGE_COLLECTION, MAX_SERVICES_WITHOUT_STORED_ADVICE } from '../query/constants';
 import { rangeOfAdvice } from '../query/summary-ranges';
 import type { Period } from '../query/time';
 import { type Loaded, useLoad } from './load';
 import { changed, href, location } from './location';
 import { client, tenant } from './session';
 import { now } from './time';
-
-/** With more services, the server stores the advice of a recent hour. */
-const FEW_SERVICES = 10;
-/** Its caller is the own function that allocates most. */
-export const GARBAGE_COLLECTION = 'garbage-collection';
 
 /** The advice for a selection of so many services. Asks nothing without a period. */
 export function useAdvice(selector: string, period: Period | undefined, services = 1): Loaded<AdviceReport> {
@@ -43,7 +39,7 @@ export function useFleetAdvice(
   stored: AdviceReport | undefined,
 ): FleetAdvice {
   const [isAsked, setAsked] = useState(false);
-  const computes = isAsked || services <= FEW_SERVICES;
+  const computes = isAsked || services <= MAX_SERVICES_WITHOUT_STORED_ADVICE;
   const computed = useAdvice(selector, computes ? period : undefined, services);
   if (computes) return computed;
   return { data: selector === '{}' ? stored : undefined, error: undefined, loading: false, ask: () => setAsked(true) };

@@ -2,6 +2,7 @@
 
 import { fallBackTo } from '../api/client';
 import type { Selection } from '../api/querier';
+import { RECORDER_SCOPE, SCOPE_LABELS } from '../query/constants';
 import { lastDeploy } from '../query/glance';
 import { lastTwoRuns, runsOf } from '../query/runs';
 import { DAY, MINUTE, type Period } from '../query/time';
@@ -45,8 +46,8 @@ async function ofDeploy({ type, selector, range }: Selection, signal: AbortSigna
 }
 
 async function isRecorded({ selector, range }: Selection, signal: AbortSignal): Promise<boolean> {
-  const senders = await querier.labelSets(['otel.scope.name', 'otel_scope_name'], range, [selector], signal);
-  return senders.some((labels) => Object.values(labels).includes('flamectl/record'));
+  const senders = await querier.labelSets(SCOPE_LABELS, range, [selector], signal);
+  return senders.some((labels) => Object.values(labels).includes(RECORDER_SCOPE));
 }
 
 /** `data` is the time from the first profile to the last. */

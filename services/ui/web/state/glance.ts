@@ -3,39 +3,17 @@
 import type { DeployMark } from '../api/answers';
 import { fallBackTo } from '../api/client';
 import { fields, string } from '../api/decode';
-import type { Series } from '../api/quantities';
+import type { Outlier, Series } from '../api/quantities';
 import { narrowsStacks, type Selection } from '../api/querier';
 import { escaped } from '../flame/search';
-import {
-  changedServices,
-  joinedBy,
-  type Outlier,
-  outliersOf,
-  POD_LABELS,
-  type Version,
-  versionOf,
-} from '../query/glance';
+import { DEFAULT_VERSION_LABELS, INSTANCE_LABELS, LONG_RANGE_MS, MAX_INSTANCES } from '../query/constants';
+import { changedServices, POD_LABELS, type Version, versionOf } from '../query/glance';
 import { HOUR, MINUTE } from '../query/time';
 import { type Loaded, useLoad } from './load';
 import { readQuery, withLabel, writeQuery } from './selection';
 import { client, querier, regressions, severalTenants, tenant } from './session';
 import { now } from './time';
 
-/** The names that agents give to the label of an instance, the most exact one first. */
-export const INSTANCE_LABELS = [
-  'pod',
-  'k8s_pod_name',
-  'k8s.pod.name',
-  'service_instance_id',
-  'service.instance.id',
-  'instance',
-  'hostname',
-  'host',
-];
-/** Outliers are looked for among so many instances with the largest shares. */
-const MOST_INSTANCES = 40;
-/** From this length of a range, the server takes the weights of a whole service from its summaries. */
-const SUMMARISED = 6 * HOUR;
 /** The search for outliers reads a row of each profile, so it takes only the end of such a range. The tab Labels takes all. */
 const RECENT = 3 * HOUR;
 const RECENT_STEP = 2 * MINUTE;
@@ -46,7 +24,7 @@ export const instanceLabel = (labels: readonly string[]) => INSTANCE_LABELS.find
 
 async function versionLabels(signal: AbortSignal): Promise<string[]> {
   // A query over several tenants has no limits of its own.
-  if (severalTenants.value.length > 0) return ['version'];
+  if (severalTenants.value.length > 0) return DEFAULT_VERSION_LABELS;
   return string(fields(await client.json('api/v1/tenant_limits', signal)).version_labels)
     .split(',')
     .map((one) => one.trim())
@@ -109,40 +87,33 @@ const hasInstances = (selection: Selection) => Boolean(selection.values) && !nar
 
 /** Whether summaries can give the weights of the graph, so that it reads no row of a single profile. */
 function isSummarised({ selector, range }: Selection): boolean {
-  return range.end - range.start >= SUMMARISED && readQuery(selector).matchers.length === 0;
+  return range.end - range.start >= LONG_RANGE_MS && readQuery(selector).matchers.length === 0;
 }
 
-/** Asks a graph for the series of its instances, if it reads them anyway for its weights. */
+/** Asks a graph for its outliers, if it reads its instances anyway for its weights. */
 export function instancesWithGraph(selection: Selection) {
   if (!hasInstances(selection) || isSummarised(selection)) return undefined;
-  return { groupBy: INSTANCE_LABELS, step: outlierStep(selection) / 1000, limit: MOST_INSTANCES };
+  const step = outlierStep(selection) / 1000;
+  return { groupBy: INSTANCE_LABELS, step, limit: MAX_INSTANCES, outliers: true } as const;
 }
 
-/** The outliers of a selection. They are among the instances of its graph, unless that has come without them. */
-export function useGraphOutliers(selection: Selection, labels: readonly string[], instances: readonly Series[]) {
+/** The outliers of a selection. They are those of its graph, unless that has come without its instances. */
+export function useGraphOutliers(selection: Selection, labels: readonly string[], ofGraph: readonly Outlier[]) {
   const asks = hasInstances(selection) && isSummarised(selection);
   // A range on a long grid can end in the future.
   const end = Math.min(selection.range.end, Math.ceil(now.value / RECENT_STEP) * RECENT_STEP);
   const range = { ...selection.range, start: end - RECENT, end, step: RECENT_STEP };
   const asked = useOutliers({ ...selection, range }, asks ? labels : []);
-  const label = instanceLabel(asks ? labels : instances.flatMap((one) => Object.keys(one.labels))) ?? '';
-  return { label, outliers: asks ? asked : outliersOf(joinedBy(instances, label), label, outlierStep(selection)) };
+  return asks ? asked : ofGraph;
 }
 
 /** The outliers of a selection, if one of `labels` names its instances. */
 export function useOutliers(selection: Selection, labels: readonly string[]): Outlier[] {
   const group = instanceLabel(labels);
-  const step = outlierStep(selection);
+  const options = { group: group ?? '', step: outlierStep(selection), limit: MAX_INSTANCES, outliers: true };
   const { data = [] } = useLoad(
     group && JSON.stringify(selection),
-    async (signal) => {
-      const { groups } = await querier.quantities(
-        selection,
-        { group: group ?? '', step, limit: MOST_INSTANCES },
-        signal,
-      );
-      return outliersOf(groups, group ?? '', step);
-    },
+    async (signal) => (await querier.quantities(selection, options, signal)).outliers,
     `${tenant.value} ${group} ${selection.type}${selection.selector}`,
   );
   return data;

@@ -4,7 +4,6 @@ import type { LeftOut } from '../api/answers';
 import { isSparse, type Series, type SeriesSummary } from '../api/quantities';
 import { typeFields } from '../api/querier';
 import { resolveType } from '../api/query-text';
-import { withIdleMark } from '../query/idle';
 import { compareTypes, type ProfileType, profileType, sumOf } from '../query/profile-type';
 import { formatSelector, isFullType, type Matcher } from '../query/selector';
 import { DAY, HOUR, MINUTE, type Range } from '../query/time';
@@ -61,39 +60,34 @@ export async function loadOverview(
   const last = Math.ceil(end / grid) * grid;
   const range = { start: last - Math.floor((end - start) / grid) * grid, end: last, step: step * COARSER };
   const selector = formatSelector(matchers);
-  const byService = async (id: string, range: Range, step: number) => {
+  const byService = async (id: string, range: Range, { step = 0, latest = false }) => {
     const { type, leftOut } = isFullType(id)
       ? { type: profileType(id), leftOut: [] }
       : await resolveType(client, id + selector, range, signal);
     const selection = { ...typeFields(type), selector, range };
-    const answer = await querier.quantities(selection, { step, group: 'service_name' }, signal);
-    const groups = answer.groups.map((one) => ({
-      ...one,
-      summary: withIdleMark(one.summary, answer.type, services.get(one.labels.service_name ?? '') ?? []),
-    }));
+    const answer = await querier.quantities(selection, { step, group: 'service_name', latest }, signal);
     return {
       type: answer.type,
       leftOut,
-      series: new Map(groups.map((one) => [one.labels.service_name ?? '', one])),
+      series: new Map(answer.groups.map((one) => [one.labels.service_name ?? '', one])),
     };
   };
   // A longer range would be compared with itself, for the most part.
   const comparable = end - start <= DAY;
   const bothDays = async (id: string) => {
     const [today, before] = await Promise.all([
-      byService(id, range, range.step),
-      comparable ? byService(id, dayBefore(range), 0) : undefined,
+      byService(id, range, { step: range.step, latest: true }),
+      comparable ? byService(id, dayBefore(range), {}) : undefined,
     ]);
     const earlier = before && haveOneUnit(before.type, today.type) ? before : undefined;
     // The links to yesterday need a type that both days have.
     const type = earlier && earlier.type.id !== today.type.id ? sumOf(id, today.type.storedId) : today.type;
     return { id, type, leftOut: today.leftOut, series: today.series, earlier: earlier?.series };
   };
-  // The latest value needs short steps, so only the end of a long range is read for it.
-  const latestStep = Math.min(Math.ceil(step / grid) * grid, MINUTE);
+  // The column has only the latest value, so only the end of a long range is read for it.
   const recentStart = Math.ceil(Math.min(end, now) / MINUTE) * MINUTE - HOUR;
   const recent = step > MINUTE ? { ...range, start: recentStart, end: recentStart + HOUR } : range;
-  const [memory, first] = await Promise.all([byService(MEMORY, recent, latestStep), bothDays(chosen || 'cpu')]);
+  const [memory, first] = await Promise.all([byService(MEMORY, recent, { latest: true }), bothDays(chosen || 'cpu')]);
   const others = new Map<string, string>();
   for (const [service, ids] of chosen ? [] : services) {
     const [main] = ids.map(profileType).sort(compareTypes);

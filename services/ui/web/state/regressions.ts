@@ -2,6 +2,7 @@
 
 import { fallBackTo } from '../api/client';
 import { type Current, type Regression, readReport } from '../api/regressions';
+import { SAME_START_MS } from '../query/constants';
 import { HOUR, MINUTE, type Period, parseTime } from '../query/time';
 import { type Analysis, analysisOf } from './analysis';
 import { type Loaded, useLoad } from './load';
@@ -9,9 +10,6 @@ import { href, location } from './location';
 import { readQuery, writeQuery } from './selection';
 import { regressions, severalTenants, tenant, utc } from './session';
 import { now } from './time';
-
-/** The estimated start of a regression moves between analyses. A larger distance means another occurrence. */
-const SAME_START = HOUR;
 
 /** The stored regressions. Several tenants together have none. */
 export function useCurrent(isWanted = true): Loaded<Current> {
@@ -28,7 +26,7 @@ export interface Finding extends Regression {
 export function findingsOf(current: Current | undefined, analysis: Analysis | undefined): Finding[] {
   const stored = current?.regressions ?? [];
   const isStored = ({ id, sinceMs }: Regression) =>
-    stored.some((one) => one.id === id && Math.abs(one.sinceMs - sinceMs) <= SAME_START);
+    stored.some((one) => one.id === id && Math.abs(one.sinceMs - sinceMs) <= SAME_START_MS);
   const others = analysis?.report?.regressions.filter((one) => !isStored(one)) ?? [];
   return [...stored, ...others.map((one) => ({ ...one, period: analysis?.period }))];
 }
@@ -102,7 +100,7 @@ function pick(all: readonly Regression[], wanted: Wanted): Regression | undefine
       isSameFile(one.file, wanted.file) &&
       (!wanted.version || one.version === wanted.version) &&
       (!wanted.workload || !one.workload || one.workload === wanted.workload) &&
-      (!wanted.since || Math.abs(one.sinceMs - wanted.since) <= SAME_START),
+      (!wanted.since || Math.abs(one.sinceMs - wanted.since) <= SAME_START_MS),
   );
   // An address without a time means the current regression, and the open ones are first.
   return (wanted.since ? fitting.find(({ version = '' }) => version === wanted.version) : undefined) ?? fitting[0];

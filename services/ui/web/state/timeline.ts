@@ -19,7 +19,8 @@ export function selectionOfTimeline(selection: Selection): Selection {
 /** With `listsValues`, the answer keeps the exact range, and also has values of `group` that get no line. */
 export function useTimeline(selection: Selection | undefined, group = '', listsValues = false): Loaded<SelectionChart> {
   const all = selection && (listsValues ? selection : selectionOfTimeline(selection));
-  const options = listsValues ? { group, limit: MOST_LISTED, pointsLimit: MOST_LINES } : { group, limit: MOST_LINES };
+  const limits = listsValues ? { limit: MOST_LISTED, pointsLimit: MOST_LINES } : { limit: MOST_LINES };
+  const options = { group, ...limits, latest: true };
   return useLoad(
     all && `${JSON.stringify(all)} by ${group}`,
     (signal) => {

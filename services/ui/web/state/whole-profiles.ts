@@ -1,8 +1,8 @@
 /** A profile does not say when its samples were taken. A part of its time shows only that part of a stall, wherever the stall was. */
 
 import { isRequest, type Selection, typeOf } from '../api/querier';
+import { INSTANCE_LABELS } from '../query/constants';
 import { MINUTE, type Range } from '../query/time';
-import { INSTANCE_LABELS } from './glance';
 import { useLoad } from './load';
 import { location } from './location';
 import { querier, tenant } from './session';

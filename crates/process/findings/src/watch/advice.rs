@@ -11,8 +11,8 @@ use flamestore_server::Context;
 use super::state::Findings;
 use crate::search;
 
-/// With at most this many services, a page gets its own advice quickly. The web UI has the same number.
-const FEW_SERVICES: usize = 10;
+/// With at most this many services, a page gets its own advice quickly.
+pub const MAX_SERVICES_WITHOUT_STORED_ADVICE: usize = 10;
 const EVERY_MS: i64 = 15 * 60_000;
 const RANGE_MS: i64 = 3_600_000;
 /// Evaluations that fail or have partial data leave the stored advice as it is. It is shown for at most this time.
@@ -30,7 +30,7 @@ pub(super) async fn updated(
     services: &BTreeSet<String>,
     now_ms: i64,
 ) -> Option<AdviceReport> {
-    if services.len() <= FEW_SERVICES {
+    if services.len() <= MAX_SERVICES_WITHOUT_STORED_ADVICE {
         return None;
     }
     let mut report = match is_due(before, now_ms) {
@@ -48,7 +48,8 @@ pub(super) fn is_recent(report: &AdviceReport, now_ms: i64) -> bool {
 /// Advice is computed once in a period, also if that fails, and when a fleet becomes large.
 fn is_due(before: &Findings, now_ms: i64) -> bool {
     let tried_ms = before.advice.as_ref().map(|report| report.until_ms).or(before.evaluated_at_ms);
-    let was_small = before.services.as_ref().is_none_or(|it| it.judged + it.not_judged <= FEW_SERVICES);
+    let was_small =
+        before.services.as_ref().is_none_or(|it| it.judged + it.not_judged <= MAX_SERVICES_WITHOUT_STORED_ADVICE);
     was_small || tried_ms.is_none_or(|at_ms| at_ms / EVERY_MS != now_ms / EVERY_MS)
 }
 

@@ -25,7 +25,7 @@ use super::evaluate::candidates;
 use super::state::{Findings, Observation};
 
 /// Each profile of the demo has this label. Its value is the id of the demo.
-pub(super) const DEMO_LABEL: &str = "flamestore_demo";
+pub const DEMO_LABEL: &str = "flamestore_demo";
 const MINUTE_MS: i64 = 60_000;
 /// The time that its profiles cover. The web UI has the same number.
 const LENGTH_MS: i64 = 40 * MINUTE_MS;

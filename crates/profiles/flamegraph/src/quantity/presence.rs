@@ -9,7 +9,7 @@ use super::extent::{NanosRange, cover};
 use super::readings::{Reading, continued_until};
 
 /// An instance without profiles for longer than this has stopped: 15 minutes, with some delay.
-pub(super) const MAX_GAP: i64 = 930 * SECOND_NANOS;
+pub const MAX_GAP: i64 = 930 * SECOND_NANOS;
 /// An instance that has sent without a break for this long is a busy service. If it then falls silent, data is missing.
 const STEADY: i64 = 300 * SECOND_NANOS;
 

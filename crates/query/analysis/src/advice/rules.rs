@@ -23,7 +23,7 @@ const fn sign(library: &'static str, functions: &'static str) -> Sign {
     Sign { library, functions }
 }
 
-pub(super) const GARBAGE_COLLECTION: &str = "garbage-collection";
+pub const GARBAGE_COLLECTION: &str = "garbage-collection";
 pub(super) const STACK_TRACE: &str = "stack-trace";
 pub(super) const WITHOUT_CODE: &str = "(without code)";
 pub(super) const UNKNOWN_CODE: &str = "(unknown code)";
