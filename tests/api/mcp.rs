@@ -204,7 +204,7 @@ fn a_comparison_names_the_cause_for_versions_labels_and_ranges() {
         has(
             &answer,
             &[
-                "changed by +25.0%",
+                "cost per instance +25.0%",
                 "(everything else) 0.90 cores to 0.90 cores, 0.00 cores.\n(all functions) 1.00 cores to 1.25 cores, +0.25 cores.",
                 "function\nslower 0.10 cores 0.35 cores +0.25 cores xml.Encode\nLeft out: no",
             ],

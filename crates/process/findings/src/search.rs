@@ -75,6 +75,7 @@ pub async fn regressions(
     report.sort();
     add_links(context, caller, request, &mut report.regressions);
     add_links(context, caller, request, &mut report.notices);
+    report.regressions.iter_mut().chain(&mut report.notices).for_each(Regression::add_traffic);
     mark_accepted(context, caller, &mut report).await;
     Ok(report)
 }

@@ -3,15 +3,18 @@
 use flamestore_analysis::compare::CompareRequest;
 use flamestore_analysis::search::Search;
 use flamestore_analysis::stacktraces::MergeRequest;
-use flamestore_model::measure::{Column, Gauge, gaps, instances};
+use flamestore_model::measure::{Column, gaps, instances};
 use flamestore_model::short_types::UncountedServices;
 use flamestore_model::time::HOUR_MS;
 use flamestore_model::{Fault, Matcher, MillisRange};
-use flamestore_report::{Conclusion, CostChange, FIXED_TIME, Report, Row, RowKind, SideSummary, SumLine};
+use flamestore_report::gate::Doubt;
+use flamestore_report::{Conclusion, CostChange, Report, Row, RowKind, SideSummary, SumLine};
+use flamestore_verdict::complete;
+use flamestore_verdict::gate::Gate;
 
 use crate::arguments::Arguments;
 use crate::links::pair;
-use crate::page::{Page, Table, header, percentage};
+use crate::page::{Page, Table, header};
 use crate::scope::{Scope, checked_period};
 use crate::tools::{MAX_ROWS, Tool};
 use crate::{Toolbox, names};
@@ -38,7 +41,8 @@ impl Toolbox {
         if request.take_earlier_baseline() {
             std::mem::swap(&mut left, &mut right);
         }
-        let report = self.caller.run(request).await?;
+        let mut report = self.caller.run(request).await?;
+        complete(&mut report, &Gate::default());
         if report.verdict == Conclusion::NoData {
             let (name, empty) = if report.left.sum == 0 { ("the baseline", &left) } else { ("the selection", &right) };
             let query = empty.query();
@@ -57,7 +61,8 @@ impl Toolbox {
         let column =
             Column::of(gauge, all_costs.map(|costs| report.shown(costs)).flat_map(|costs| [costs.before, costs.after]));
         let of_function = |row: &&Row| {
-            (0.0, cells(report.word(row.kind), report.shown(row.costs), name(row, &right, arguments), &column))
+            let kind = report.answer.kinds.of(row.kind);
+            (0.0, cells(kind, report.shown(row.costs), name(row, &right, arguments), &column))
         };
         let table = Table {
             header: header(&["kind", "before", "after", "difference", "function"]),
@@ -65,7 +70,7 @@ impl Toolbox {
             all: (if filter.is_some() { report.matched } else { listed.len() }, 0.0),
             words: (if filter.is_some() { "matching functions" } else { "changed functions" }, ""),
         };
-        let sum_note = |line: &SumLine| {
+        let sum_note = |line: &SumLine<'_>| {
             let CostChange { before, after, .. } = report.shown(line.costs);
             let difference = column.difference(before, after);
             format!("{} {} to {}, {difference}.", line.words, column.show(before), column.show(after))
@@ -82,9 +87,8 @@ impl Toolbox {
             )
         };
         let unit = if report.is_of_runs() { "run" } else { "instance" };
-        let mut notes = Vec::from_iter(report.request_lines(names::quoted).into_iter().map(|line| line + "."));
+        let mut notes = result(&report);
         notes.extend([
-            verdict(&report, gauge),
             format!("Costs are those of one {unit}, with callees. A cause has only the stacks that it explains."),
             describe("Before", &left, report.left),
             describe("After", &right, report.right),
@@ -94,7 +98,7 @@ impl Toolbox {
         if filter.is_none() {
             notes.push("Functions that changed within noise or through a listed one need name_filter.".to_owned());
         }
-        notes.extend(report.caveats().into_iter().map(str::to_owned));
+        notes.extend(report.answer.caveats.iter().map(|caveat| caveat.text.clone()));
         notes.extend((report.left.marks | report.right.marks).notes());
         let mut parameters = right.link_parameters();
         let MillisRange { from_ms, until_ms } = left.period;
@@ -167,23 +171,14 @@ fn side(scope: &Scope) -> MergeRequest {
     }
 }
 
-fn verdict(report: &Report, gauge: Gauge) -> String {
-    let of_requests = report.result_of_requests();
-    let words = match report.verdict {
-        _ if report.benchmark_advice.is_some() => FIXED_TIME,
-        _ if of_requests.is_some() => of_requests.as_deref().unwrap_or_default(),
-        Conclusion::Changed => "some functions changed beyond noise",
-        Conclusion::GrewAlike => "most functions grew alike",
-        Conclusion::ShrankAlike => "most functions shrank alike",
-        Conclusion::Unchanged | Conclusion::NoData => "no function changed beyond noise",
-    };
-    let change = report.change.unwrap_or_default() * 100.0;
-    let noise = percentage(report.noise);
-    let total = report.total_words(gauge).map(|total| format!("; {total}")).unwrap_or_default();
-    if report.is_of_runs() {
-        return format!("Verdict: {words}{total}.");
-    }
-    format!("Verdict: {words}{total}. The cost of an instance changed by {change:+.1}% (noise {noise}).")
+/// Returns the first notes: the traffic, the conclusion with its figures, and the doubts.
+fn result(report: &Report) -> Vec<String> {
+    let answer = &report.answer;
+    let mut notes = Vec::from_iter(answer.traffic.iter().map(|line| line.words(names::quoted) + "."));
+    let figures = answer.lead.iter().chain(&answer.second).map(|figure| format!("; {}", figure.text));
+    notes.push(format!("Verdict: {}{}.", answer.conclusion, String::from_iter(figures)));
+    notes.extend(report.doubts.iter().map(Doubt::words));
+    notes
 }
 
 fn cells(kind: &str, CostChange { before, after, .. }: CostChange, name: String, column: &Column) -> Vec<String> {

@@ -75,9 +75,8 @@ impl Toolbox {
         let commits = self.caller.commits(&first.baseline, &first.comparison).await.ok().flatten();
         notes.extend(commits.map(|commits| format!("Commits of the first: {}", commits.url)));
         notes.extend(first.cause_and_line().map(|cause| format!("Cause of the first: {}", arguments.shown(&cause))));
-        notes.extend(
-            first.request_lines().iter().map(|line| format!("Traffic of the first: {}", arguments.shown(line))),
-        );
+        let traffic = first.traffic.iter().map(|line| arguments.shown(&line.words(str::to_owned)));
+        notes.extend(traffic.map(|line| format!("Traffic of the first: {line}")));
         notes.extend(first.parts.iter().map(|parts| format!("Parts of the first: {}", arguments.shown(parts))));
         notes.extend(first.remedy.iter().map(|remedy| format!("Advice for the first: {remedy}")));
         if first.function != ALL_FUNCTIONS {

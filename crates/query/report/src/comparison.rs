@@ -7,6 +7,7 @@ use flamestore_model::marks::{Marks, described};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::answer::Answer;
 use crate::gate::{ConditionResult, Doubt, IterationChange};
 use crate::graph::DifferenceGraph;
 use crate::model_schemas::{Mark, variants};
@@ -44,6 +45,8 @@ pub struct Report {
     /// The sides share at least half of the shorter one's time, as a canary does.
     pub concurrent: bool,
     pub verdict: Conclusion,
+    #[serde(default)]
+    pub answer: Answer,
     pub warnings: Vec<Warning>,
     /// The number of functions on both sides.
     pub functions: usize,

@@ -5,6 +5,7 @@
 //! relative to `docs/reference`.
 
 pub mod advice;
+pub mod answer;
 pub mod commits;
 mod comparison;
 pub mod condition;
@@ -25,7 +26,7 @@ pub mod targets;
 pub mod traffic;
 pub mod wording;
 
-pub use comparison::words::{FIXED_TIME, MAX_INSTANCE_RATIO, SumLine, signed};
+pub use comparison::words::{MAX_INSTANCE_RATIO, SumLine, signed};
 pub use comparison::{
     Amount, Amounts, Breakdown, Call, CauseCost, Conclusion, CostChange, Report, Row, RowKind, SideSummary, Warning,
 };

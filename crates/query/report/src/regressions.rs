@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::gate::RolloutResult;
 use crate::model_schemas::variants;
-use crate::traffic::TrafficChange;
+use crate::traffic::{TrafficChange, TrafficLine};
 pub use relation::{FindingIdentity, Relation, SAME_START_MS};
 
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -258,6 +258,9 @@ pub struct Regression {
     /// Present if [counts of requests](findings.md#counts-of-requests) cover `baseline` and `comparison`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub requests: Option<TrafficChange>,
+    /// `requests` in words.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub traffic: Vec<TrafficLine>,
     /// The own function has grown with all its callees alike, as it does with more calls.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_grown_as_whole: bool,

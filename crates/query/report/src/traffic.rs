@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// A smaller change of the cost of a request is called the same cost.
-pub(crate) const SAME_COST: f64 = 0.05;
+pub const SAME_COST: f64 = 0.05;
 
 /// How to get the counts that an answer lacks.
 pub const HOW_TO_COUNT: &str = "Counts of the requests in these times would tell more traffic from slower code. They come from a \
@@ -78,6 +78,29 @@ pub enum RequestVerdict {
     InexactClock,
 }
 
+/// A statement about the requests, such as `requests +1 %; cost of each +49 %`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct TrafficLine {
+    /// The subject of the statement, if it is about an endpoint. `text` then follows it, as in `has 40 % more requests`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub endpoint: Option<String>,
+    pub text: String,
+}
+
+impl TrafficLine {
+    pub fn of_service(text: String) -> TrafficLine {
+        TrafficLine { endpoint: None, text }
+    }
+
+    /// `shown` formats the name of an endpoint, which can be any text.
+    pub fn words(&self, shown: impl Fn(&str) -> String) -> String {
+        match &self.endpoint {
+            Some(name) => format!("{} {}", shown(name), self.text),
+            None => self.text.clone(),
+        }
+    }
+}
+
 /// Formats a fraction in whole percent, with its sign unless it rounds to 0.
 fn whole_percent(fraction: f64) -> String {
     match (fraction * 100.0).round() {
@@ -95,16 +118,22 @@ impl TrafficChange {
         text
     }
 
-    /// Returns both numbers, and then a clause for each endpoint and one for the minutes that are left out. `shown` formats
-    /// the name of an endpoint.
-    pub fn lines(&self, shown: impl Fn(&str) -> String) -> Vec<String> {
-        let endpoints = self.endpoints.iter().map(|endpoint| endpoint.words(&shown));
+    /// Returns both numbers, and then a clause for each endpoint and one for the minutes that are left out.
+    pub fn in_words(&self) -> Vec<TrafficLine> {
         let left_out = match self.left_out_minutes {
             0 => None,
             1 => Some("1 minute is left out, because its counts do not fit the profiles".to_owned()),
             minutes => Some(format!("{minutes} minutes are left out, because their counts do not fit the profiles")),
         };
-        std::iter::once(self.words()).chain(endpoints).chain(left_out).collect()
+        let mut lines = vec![TrafficLine::of_service(self.words())];
+        lines.extend(self.endpoints.iter().map(EndpointChange::line));
+        lines.extend(left_out.map(TrafficLine::of_service));
+        lines
+    }
+
+    /// Returns [the same lines](Self::in_words) as text. `shown` formats the name of an endpoint.
+    pub fn lines(&self, shown: impl Fn(&str) -> String) -> Vec<String> {
+        self.in_words().iter().map(|line| line.words(&shown)).collect()
     }
 
     /// Returns the growth of all requests, if it is a regression.
@@ -114,7 +143,7 @@ impl TrafficChange {
 }
 
 impl EndpointChange {
-    fn words(&self, shown: impl Fn(&str) -> String) -> String {
+    fn line(&self) -> TrafficLine {
         let percent = (100.0 * self.change.abs()).round();
         let requests = match self.change {
             _ if percent == 0.0 => "the same requests".to_owned(),
@@ -127,7 +156,7 @@ impl EndpointChange {
             Some(change) if change.abs() < SAME_COST => ", at the same cost of each".to_owned(),
             Some(change) => format!("; cost of each {}", whole_percent(change)),
         };
-        format!("{} has {requests}{cost}", shown(&self.name))
+        TrafficLine { endpoint: Some(self.name.clone()), text: format!("has {requests}{cost}") }
     }
 }
 

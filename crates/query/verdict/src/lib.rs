@@ -15,11 +15,12 @@
 //! | [`labels`] | which labels name instances and versions |
 //!
 //! The query-frontend then calls [`complete()`], which needs only the querier's report. It adds the doubts and the outcomes of the
-//! conditions ([`gate`]), and the leading figure and the sentences ([`answer`]). It also finds the [`instance_outliers`]
+//! conditions ([`gate`]), and the leading figure and the sentences (`answer`). It also finds the [`instance_outliers`]
 //! among the groups of a selection.
 //!
 //! The *cost* of a selection is the rate or level of one instance. A *cause* is a function that explains a part of its change.
 
+mod answer;
 pub mod changed_line;
 pub mod comparison;
 mod complete;

@@ -4,10 +4,9 @@ use std::io::{self, Write};
 
 use flamestore_model::meaning::Meaning;
 use flamestore_model::measure::Column;
-use flamestore_report::{CostChange, Report, Warning};
+use flamestore_report::{CostChange, Report};
 
-use super::runs::FileFacts;
-use super::table::{caveats, lines_after, result};
+use super::table::{footnotes, truncation};
 use super::verdict::{Outcome, Verdict};
 use crate::columns::plain;
 use crate::merged::Selection;
@@ -20,29 +19,28 @@ pub(super) fn write(
     out: &mut dyn Write,
     selection: &Selection,
     report: &Report,
-    files: &FileFacts,
     verdicts: &[Verdict],
 ) -> io::Result<()> {
+    let answer = &report.answer;
     let profile_type = &selection.profile_type;
     let title = Meaning::of(profile_type).map(|meaning| meaning.title).filter(|title| !title.is_empty());
     let title = title.map_or_else(|| code(&profile_type.sample_type), str::to_owned);
-    writeln!(out, "{MARK}\n### {title}: {}\n", result(report, files))?;
-    for line in report.request_lines(code) {
-        writeln!(out, "{line}\n")?;
+    writeln!(out, "{MARK}\n### {title}: {}\n", plain(&answer.headline))?;
+    for line in &answer.traffic {
+        writeln!(out, "{}\n", line.words(code))?;
     }
-    let gauge = report.gauge(profile_type);
-    if let Some(total) = report.total_words(gauge) {
+    if let Some(total) = answer.total() {
         // Otherwise the title has the noise.
         let noise = report.is_of_runs().then(|| format!(" (noise ±{:.1}%)", report.noise * 100.0));
-        writeln!(out, "{total}{}\n", noise.unwrap_or_default())?;
+        writeln!(out, "{}{}\n", plain(&total.text), noise.unwrap_or_default())?;
     }
-    for timing in files.timings(report) {
-        writeln!(out, "{}\n", code(&timing.words()))?;
+    for iteration in &report.iterations {
+        writeln!(out, "{}\n", code(&iteration.text))?;
     }
     write_verdicts(out, verdicts)?;
-    write_functions(out, selection, report, files.are_runs)?;
+    write_functions(out, selection, report)?;
     let marks = selection.notes(report.left.marks | report.right.marks);
-    for note in marks.chain(caveats(selection, report).map(str::to_owned)) {
+    for note in marks.chain(footnotes(report).map(plain)) {
         writeln!(out, "\n<sub>{note}</sub>")?;
     }
     Ok(())
@@ -61,22 +59,18 @@ pub(crate) fn write_verdicts(out: &mut dyn Write, verdicts: &[Verdict]) -> io::R
     Ok(())
 }
 
-pub(super) fn write_functions(
-    out: &mut dyn Write,
-    selection: &Selection,
-    report: &Report,
-    are_runs: bool,
-) -> io::Result<()> {
+pub(super) fn write_functions(out: &mut dyn Write, selection: &Selection, report: &Report) -> io::Result<()> {
     let gauge = report.gauge(&selection.profile_type);
     let causes = report.rows.iter().filter(|row| row.kind.is_in_breakdown()).take(MAX_CAUSES);
     let mut rows: Vec<(CostChange, &str, String)> = Vec::new();
     for row in causes {
         let path = Vec::from_iter(row.path().into_iter().map(cell));
         let source = row.source.as_ref().map(|source| format!(" at {}", cell(&source.to_string())));
-        rows.push((report.shown(row.costs), report.word(row.kind), path.join(" → ") + &source.unwrap_or_default()));
+        let kind = report.answer.kinds.of(row.kind);
+        rows.push((report.shown(row.costs), kind, path.join(" → ") + &source.unwrap_or_default()));
     }
-    for line in lines_after(report, rows.len(), are_runs) {
-        rows.push((report.shown(line.costs), line.kind, line.words.to_owned()));
+    for line in report.lines_after(rows.len()) {
+        rows.push((report.shown(line.costs), line.kind, line.words));
     }
     let column = Column::of(gauge, rows.iter().flat_map(|(costs, ..)| [costs.before, costs.after]));
     writeln!(out, "| function | | before | after | difference |\n|---|---|--:|--:|--:|")?;
@@ -84,8 +78,8 @@ pub(super) fn write_functions(
         let difference = column.difference(before, after);
         writeln!(out, "| {function} | {kind} | {} | {} | {difference} |", column.show(before), column.show(after))?;
     }
-    if report.warnings.contains(&Warning::Truncated) {
-        writeln!(out, "\n**The stacks exceed the memory of a query: some functions count as their callers.**")?;
+    if let Some(warning) = truncation(report) {
+        writeln!(out, "\n**{}**", plain(warning))?;
     }
     Ok(())
 }
@@ -112,7 +106,7 @@ mod tests {
     #[test]
     fn a_comparison_has_its_mark_its_noise_and_its_causes() {
         let mut out = Vec::new();
-        write(&mut out, &compared().right, &report(), &FileFacts::default(), &[]).unwrap();
+        write(&mut out, &compared().right, &report(), &[]).unwrap();
         let text = String::from_utf8(out).unwrap();
         assert!(
             text.starts_with("<!-- flamectl diff -->\n### CPU time: cost per instance +20.0% (noise ±2.7%)"),

@@ -4,10 +4,9 @@ use std::io::{self, Write};
 
 use flamestore_model::QuantityKind;
 use flamestore_model::measure::{Column, Gauge, gaps, instances};
-use flamestore_report::traffic::HOW_TO_COUNT;
-use flamestore_report::{Conclusion, CostChange, FIXED_TIME, Report, Row, RowKind, SumLine, Warning, signed};
+use flamestore_report::answer::CaveatKind;
+use flamestore_report::{CostChange, Report, Row, RowKind};
 
-use super::runs::FileFacts;
 use crate::columns::{Lines, plain};
 use crate::merged::Selection;
 use crate::paint::Paint;
@@ -27,14 +26,14 @@ pub(crate) fn write(
     out: &mut dyn Write,
     [left, right]: [&Selection; 2],
     report: &Report,
-    files: &FileFacts,
     limit: usize,
     paint: Paint,
 ) -> io::Result<()> {
+    let answer = &report.answer;
     let gauge = Gauge::of(&right.profile_type, report.quantity == QuantityKind::Rate);
     writeln!(out, "{}", plain(&right.type_id()))?;
     for (name, selection, side) in [("before", left, report.left), ("after ", right, report.right)] {
-        if let Some(file) = selection.file.as_ref().filter(|_| report.is_of_runs() || files.are_runs) {
+        if let Some(file) = selection.file.as_ref().filter(|_| answer.are_runs) {
             writeln!(out, "{name} {}{}", plain(file), side.marks.clause())?;
             continue;
         }
@@ -46,55 +45,43 @@ pub(crate) fn write(
         let estimated = if side.estimated { " (estimated)" } else { "" };
         writeln!(out, "{name} {}, {cost} per instance{estimated}, {instances}{gaps}{marks}", plain(&source))?;
     }
-    for line in report.request_lines(|name| plain(name).to_string()) {
-        writeln!(out, "{line}")?;
+    for line in &answer.traffic {
+        writeln!(out, "{}", line.words(plain))?;
     }
-    let gauge = report.gauge(&right.profile_type);
-    if let Some(total) = report.total_words(gauge) {
-        writeln!(out, "{total}")?;
+    if let Some(total) = answer.total() {
+        writeln!(out, "{}", plain(&total.text))?;
     }
-    writeln!(out, "{}", result(report, files))?;
-    for timing in files.timings(report) {
-        writeln!(out, "{}", plain(&timing.words()))?;
+    writeln!(out, "{}", plain(&answer.headline))?;
+    for iteration in &report.iterations {
+        writeln!(out, "{}", plain(&iteration.text))?;
     }
-    if report.warnings.contains(&Warning::Truncated) {
-        writeln!(
-            out,
-            "{}",
-            paint.bad("The stacks exceed the memory of a query: some functions count as their callers.")
-        )?;
+    if let Some(warning) = truncation(report) {
+        writeln!(out, "{}", paint.bad(&plain(warning)))?;
     }
     writeln!(out)?;
-    write_functions(out, right, report, files.are_runs, limit, paint)?;
-    caveats(right, report).try_for_each(|caveat| writeln!(out, "{}", paint.faint(caveat)))
+    write_functions(out, right, report, limit, paint)?;
+    footnotes(report).try_for_each(|note| writeln!(out, "{}", paint.faint(&plain(note))))
 }
 
-/// Returns the limits of a comparison, without the advice that only a service can follow.
-pub(super) fn caveats<'a>(selection: &Selection, report: &'a Report) -> impl Iterator<Item = &'a str> {
-    let is_file = selection.file.is_some();
-    report.caveats().into_iter().filter(move |caveat| !is_file || *caveat != HOW_TO_COUNT)
+/// Returns the caveat that stands out from the others.
+pub(super) fn truncation(report: &Report) -> Option<&str> {
+    report.answer.caveats.iter().find(|caveat| caveat.kind == CaveatKind::Truncated).map(|caveat| &*caveat.text)
 }
 
-/// Returns the lines that complete the sum of the first `listed` causes. The heaps of two runs have no load.
-pub(super) fn lines_after(report: &Report, listed: usize, are_runs: bool) -> Vec<SumLine> {
-    let mut lines = report.lines_after(listed);
-    for line in lines.iter_mut().filter(|line| are_runs && line.kind == "load") {
-        line.kind = "alike";
-        line.words = "(everything else)";
-    }
-    lines
+/// Returns the other caveats.
+pub(super) fn footnotes(report: &Report) -> impl Iterator<Item = &str> {
+    report.answer.caveats.iter().filter(|caveat| caveat.kind != CaveatKind::Truncated).map(|caveat| &*caveat.text)
 }
 
 pub(super) fn write_functions(
     out: &mut dyn Write,
     selection: &Selection,
     report: &Report,
-    are_runs: bool,
     limit: usize,
     paint: Paint,
 ) -> io::Result<()> {
     let gauge = report.gauge(&selection.profile_type);
-    let (mut entries, left_out) = entries(report, are_runs, limit, gauge);
+    let (mut entries, left_out) = entries(report, limit, gauge);
     for costs in entries.iter_mut().filter_map(|entry| entry.costs.as_mut()) {
         *costs = report.shown(*costs);
     }
@@ -103,7 +90,7 @@ pub(super) fn write_functions(
         let amounts =
             costs.map(|it| [column.show(it.before), column.show(it.after), column.difference(it.before, it.after)]);
         let [before, after, difference] = amounts.unwrap_or_default();
-        [before, after, difference, (*kind).to_owned(), text.clone()]
+        [before, after, difference, kind.clone(), text.clone()]
     };
     let titles = ["BEFORE", "AFTER", "DIFFERENCE", "KIND", "FUNCTION"];
     let lines = Lines::of(titles, &Vec::from_iter(entries.iter().map(cells)));
@@ -121,7 +108,7 @@ pub(super) fn write_functions(
 /// A line of the table.
 struct Entry {
     costs: Option<CostChange>,
-    kind: &'static str,
+    kind: String,
     text: String,
     colour: fn(Paint, &str) -> String,
 }
@@ -131,7 +118,7 @@ impl Entry {
         let growth = row.growth_per_hour.map(|growth| format!("  (+{} an hour)", gauge.show(growth)));
         Entry {
             costs: Some(row.costs),
-            kind: report.word(row.kind),
+            kind: report.answer.kinds.of(row.kind).to_owned(),
             text: format!("{indent}{}{}{}", row.path().join(" → "), relation(row), growth.unwrap_or_default()),
             colour: match row.kind {
                 RowKind::Slower => Paint::bad,
@@ -142,12 +129,12 @@ impl Entry {
     }
 
     fn note(costs: Option<CostChange>, text: String) -> Entry {
-        Entry { costs, kind: "", text, colour: Paint::faint }
+        Entry { costs, kind: String::new(), text, colour: Paint::faint }
     }
 }
 
 /// Returns the causes, the lines that complete their sum, and then other functions. Also counts the rows that are left out.
-fn entries(report: &Report, are_runs: bool, limit: usize, gauge: Gauge) -> (Vec<Entry>, usize) {
+fn entries(report: &Report, limit: usize, gauge: Gauge) -> (Vec<Entry>, usize) {
     let of_kind = |kind: RowKind| report.rows.iter().filter(move |row| row.kind == kind);
     let max_rows = if limit == 0 { usize::MAX } else { limit };
     let causes: Vec<&Row> = report.rows.iter().filter(|row| row.kind.is_in_breakdown()).take(max_rows).collect();
@@ -172,11 +159,11 @@ fn entries(report: &Report, are_runs: bool, limit: usize, gauge: Gauge) -> (Vec<
         }
     };
     causes.iter().for_each(|row| add_function(&mut entries, row));
-    for line in lines_after(report, causes.len(), are_runs) {
+    for line in report.lines_after(causes.len()) {
         entries.push(Entry {
             costs: Some(line.costs),
-            kind: line.kind,
-            text: line.words.to_owned(),
+            kind: line.kind.to_owned(),
+            text: line.words,
             colour: Paint::head,
         });
     }
@@ -190,35 +177,6 @@ fn entries(report: &Report, are_runs: bool, limit: usize, gauge: Gauge) -> (Vec<
 fn names(rows: &[&Row]) -> String {
     let named = Vec::from_iter(rows.iter().take(MAX_FOLLOWERS).map(|row| &*row.name)).join(", ");
     if rows.len() > MAX_FOLLOWERS { format!("{named} and {} more", rows.len() - MAX_FOLLOWERS) } else { named }
-}
-
-pub(super) fn result(report: &Report, files: &FileFacts) -> String {
-    if report.benchmark_advice.is_some() {
-        return FIXED_TIME.to_owned();
-    }
-    let count = |kind: RowKind| report.rows.iter().filter(|row| row.kind == kind).count();
-    let alike = format!("most functions {} alike", if report.common > 0.0 { "grew" } else { "shrank" });
-    let slower = count(RowKind::Slower);
-    let faster = count(RowKind::Faster);
-    let functions = format!(
-        "{slower} function{} {}, {faster} {}",
-        if slower == 1 { "" } else { "s" },
-        report.word(RowKind::Slower),
-        report.word(RowKind::Faster)
-    );
-    let why = match report.verdict {
-        Conclusion::Unchanged if report.is_of_runs() => "no function stands out".to_owned(),
-        Conclusion::Unchanged | Conclusion::NoData => "no function changed beyond noise".to_owned(),
-        Conclusion::GrewAlike | Conclusion::ShrankAlike => alike,
-        Conclusion::Changed if report.common == 0.0 => functions,
-        Conclusion::Changed => format!("{functions}; besides, {alike} by {}", signed(report.common)),
-    };
-    let why = report.result_of_requests().unwrap_or(why);
-    if report.is_of_runs() || files.are_runs {
-        return why;
-    }
-    let change = signed(report.change.unwrap_or(0.0));
-    format!("cost per instance {change} (noise ±{:.1}%): {why}", report.noise * 100.0)
 }
 
 /// Returns the text after the name of a function.
@@ -256,7 +214,7 @@ mod tests {
     fn the_table_shows_causes_before_moves_and_noise() {
         let compared = compared();
         let mut out = Vec::new();
-        write(&mut out, [&compared.left, &compared.right], &report(), &FileFacts::default(), 30, Paint::OFF).unwrap();
+        write(&mut out, [&compared.left, &compared.right], &report(), 30, Paint::OFF).unwrap();
         golden::check("diff.table", &String::from_utf8(out).unwrap());
     }
 
@@ -264,7 +222,7 @@ mod tests {
     fn the_rows_that_follow_from_a_cause_are_below_it() {
         let compared = compared();
         let mut out = Vec::new();
-        write(&mut out, [&compared.left, &compared.right], &report(), &FileFacts::default(), 0, Paint::OFF).unwrap();
+        write(&mut out, [&compared.left, &compared.right], &report(), 0, Paint::OFF).unwrap();
         let text = String::from_utf8(out).unwrap();
         let places =
             ["slower   shop.Price", "follows    copy", "(everything else)", "moved"].map(|part| text.find(part));

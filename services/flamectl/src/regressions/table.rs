@@ -46,8 +46,9 @@ pub(super) fn write(
         if let (Some(size), Some(cause)) = (&regression.size, regression.cause_and_line()) {
             writeln!(out, "  {}: {}", plain(&size.text), plain(&cause))?;
         }
-        for line in regression.request_lines().iter().chain(&regression.parts) {
-            writeln!(out, "  {}", plain(line))?;
+        let traffic = regression.traffic.iter().map(|line| line.words(str::to_owned));
+        for line in traffic.chain(regression.parts.clone()) {
+            writeln!(out, "  {}", plain(&line))?;
         }
         if let Some(remedy) = &regression.remedy {
             writeln!(out, "  {}", plain(remedy))?;

@@ -30,16 +30,21 @@ pub fn routes(watch: Arc<Watch>) -> HttpRoutes {
 }
 
 fn rows(tracked: &[Tracked]) -> Vec<TrackedRegression> {
-    let closed_as = |one: &Tracked, state| one.closed_at_ms.filter(|_| one.regression.state == state);
-    let rows = tracked.iter().map(|one| TrackedRegression {
-        regression: one.regression.clone(),
-        opened_at_ms: one.opened_at_ms,
-        confirmed_at_ms: one.confirmed_at_ms,
-        resolved_at_ms: closed_as(one, RegressionState::Resolved),
-        accepted_at_ms: closed_as(one, RegressionState::Accepted),
-        accepted_by: one.accepted_by.clone(),
-    });
-    rows.collect()
+    tracked.iter().map(row).collect()
+}
+
+fn row(tracked: &Tracked) -> TrackedRegression {
+    let closed_as = |state| tracked.closed_at_ms.filter(|_| tracked.regression.state == state);
+    let mut regression = tracked.regression.clone();
+    regression.add_traffic();
+    TrackedRegression {
+        regression,
+        opened_at_ms: tracked.opened_at_ms,
+        confirmed_at_ms: tracked.confirmed_at_ms,
+        resolved_at_ms: closed_as(RegressionState::Resolved),
+        accepted_at_ms: closed_as(RegressionState::Accepted),
+        accepted_by: tracked.accepted_by.clone(),
+    }
 }
 
 /// Without the evaluation, stored findings are outdated and count as absent.

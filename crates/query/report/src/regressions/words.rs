@@ -63,8 +63,12 @@ impl Regression {
         self.headline = Some(headline);
     }
 
-    /// Returns the change of the requests and of the cost of each, if they are counted.
-    pub fn request_lines(&self) -> Vec<String> {
+    /// Sets `traffic` for a response. It is not stored, so a finding of an earlier version gets it too.
+    pub fn add_traffic(&mut self) {
+        self.traffic = self.requests.as_ref().map_or(Vec::new(), TrafficChange::in_words);
+    }
+
+    fn request_lines(&self) -> Vec<String> {
         self.requests.as_ref().map_or(Vec::new(), |requests| requests.lines(str::to_owned))
     }
 
