@@ -296,7 +296,7 @@ paths:
               conditions: ["regression>5%"]
       responses:
         "200":
-          description: Both sides, the ranked functions, and the results of the conditions.
+          description: Both sides, the ranked functions, the result in words, and the results of the conditions.
           content: { application/json: { schema: { $ref: "#/components/schemas/ComparisonReport" } } }
         default: { $ref: "#/components/responses/Error" }
   /api/v1/costs:

@@ -122,7 +122,9 @@ test('the causes and the load add up to the verdict', async ({ page, server }) =
   const after = `${rest(150)}\nmain;serve;audit 800\nmain;serve;trace 300`;
   await page.goto(await deploy(server, 'sum', rest(100), after));
   await expect(page.locator('.verdict h2')).toHaveText('+160 %');
-  await expect(page.locator('.verdict .mean')).toHaveText('audit +0.8 cores, trace +0.3 cores, more load +0.5 cores');
+  await expect(page.locator('.verdict .mean')).toHaveText(
+    'audit +0.8 cores; trace +0.3 cores; more load, or a slower machine +0.5 cores',
+  );
   await expect(rows(page).first()).toContainText('new · called by serve');
   await expect(page.locator('.changes .grew')).toHaveText(['+0.80', '+0.30']);
   await expect(page.locator('.changes :is(.rest, .whole)')).toHaveText([
@@ -194,9 +196,9 @@ test('a click on a function keeps the baseline and shows which caller grew', asy
 test('one more sample, a new name and doubled load are no regressions', async ({ page, server }) => {
   const stacks = (name: string, n: number, rest: number) => `main;${name} ${n}\nmain;parse 300\nmain;rest ${rest}`;
   for (const [service, before, after, count, verdict] of [
-    ['sample', stacks('rare', 1, 699), stacks('rare', 2, 698), 1, 'within usual variation'],
-    ['load', stacks('a', 100, 600), 'main;a 200\nmain;parse 600\nmain;rest 1200', 30, 'most grew alike'],
-    ['rename', stacks('oldName', 100, 600), stacks('newName', 100, 600), 30, 'code moved'],
+    ['sample', stacks('rare', 1, 699), stacks('rare', 2, 698), 1, 'no function changed beyond noise'],
+    ['load', stacks('a', 100, 600), 'main;a 200\nmain;parse 600\nmain;rest 1200', 30, 'most functions grew alike'],
+    ['rename', stacks('oldName', 100, 600), stacks('newName', 100, 600), 30, 'no function changed beyond noise'],
   ] as const) {
     await page.goto(await deploy(server, service, before, after, count));
     await expect(page.locator('.verdict')).toContainText(verdict);
@@ -272,7 +274,8 @@ test('the tab Compare opens on the last deploy, else on the last two runs, else 
 test('a baseline with seconds of data gives no verdict', async ({ page, server }) => {
   await send(server, every(10, T0 - 10, 10 * MINUTE, 'thin.cpu', 'main;work 1000'));
   await page.goto(address('diff', T0, 10 * MINUTE, { query: query('thin') }));
-  await expect(page.locator('.verdict h2')).toHaveText('No verdict');
+  await expect(page.locator('.verdict')).toContainText('Undecided: one side has less than a minute of profiles.');
+  await expect(page.locator('.verdict h2')).toHaveClass('quiet');
 });
 
 test('a phone shows the cause on its first screen, and the baseline on request', async ({ page, server }) => {

@@ -128,7 +128,7 @@ test('what a deploy made slower takes one click', async ({ page, clicks }) => {
   await page.goto('');
   await link(service(page, 'checkout'), '1 → 2').click();
   await expect(page.locator('.verdict')).toHaveText(
-    '+20 %4.0 cores → 4.8 cores in total, 4 instances1.0 cores → 1.2 cores per instance: main.validateCart +0.2 cores',
+    '+20 %4.0 cores → 4.8 cores in total, 4 instances1.0 cores → 1.2 cores per instance1 function slower, 0 faster: main.validateCart +0.2 cores',
   );
   expect(await clicks()).toBe(1);
   await page.goto(`explore?${new URLSearchParams({ query: query('checkout') })}`);

@@ -161,8 +161,8 @@ test('a canary that is slower everywhere has no function to open', async ({ page
   await expect(row).toContainText('50 % more CPU');
   await row.click();
   await expect(page.getByRole('heading', { level: 1 })).toContainText('50 % more CPU');
+  await expect(page.locator('.finding-head .cause')).toContainText('or it has more load');
   await openEvidence(page);
-  await expect(fact(page, 'Note')).toHaveText('may also have more load');
   await expect(await pointAt(page, 0.9, shares(page))).toContainText(/2: 1\.5 cores\s*1: 1\.0 cores/);
   await page.getByRole('link', { name: 'Explore the service' }).click();
   await expect(page.getByRole('application')).toBeVisible();

@@ -27,6 +27,12 @@ const answer: ComparisonReport = {
   left: side,
   right: side,
   verdict: 'changed',
+  answer: {
+    conclusion: '',
+    headline: '',
+    tone: 'quiet',
+    kinds: { slower: '', faster: '', moved: '', follows: '', noise: '', traffic: '' },
+  },
   change: null,
   common: 0,
   noise: 0.1,

@@ -14,7 +14,6 @@ import { describeChange, toneOf } from './change-note';
 import { FunctionLink } from './function-name';
 import { type Column, FunctionTable } from './function-table';
 import { sideColumns } from './side-columns';
-import { titleOfRest } from './verdict';
 
 /** A row that is no function. */
 interface Sum extends Amounts {
@@ -29,13 +28,11 @@ const isSum = (row: Row): row is Sum => 'note' in row;
 
 function sumsOf(comparison: Comparison): Sum[] {
   if (!comparison.breakdown) return [];
-  const { whole, causes, otherCauses, rest, isLoad } = comparison.breakdown;
-  const note = isLoad ? 'most other functions moved together' : 'no other function changed clearly';
+  const { whole, otherCauses, rest } = comparison.breakdown;
+  const words = comparison.answer.rest;
   return [
     ...(otherCauses ? [{ kind: 'rest', name: 'other causes', note: '', ...otherCauses } as const] : []),
-    ...(causes.length > 0 || isLoad
-      ? [{ kind: 'rest', name: titleOfRest(comparison, comparison.breakdown), note, ...rest } as const]
-      : []),
+    ...(words ? [{ kind: 'rest', name: words.title, note: words.reason ?? '', ...rest } as const] : []),
     { kind: 'whole', name: `total, ${basisOf(comparison)}`, note: '', ...whole },
   ];
 }

@@ -1,7 +1,6 @@
 import type { ComponentChildren } from 'preact';
 import { missing } from '../api/client';
 import { amountsOfEach, basisOf, type Comparison, unitOfSides } from '../api/comparison';
-import { isSparse } from '../api/quantities';
 import type { Selection } from '../api/querier';
 import { FindingLink } from '../finding/link';
 import { weighted } from '../flame/graph';
@@ -46,18 +45,6 @@ export function useDifference(before: Selection | undefined, after: Selection | 
   );
 }
 
-/** Two short sides that differ by less than this factor in length are whole recordings, such as two files. */
-const ALIKE_LENGTHS = 4;
-
-/** A rate needs some time on both sides. A run is complete, and so is one snapshot of a gauge. */
-function lacksSamples(comparison: Comparison, left: Selection, right: Selection): boolean {
-  if (comparison.areRuns || !comparison.type.cumulative) return false;
-  const before = comparison.left.coverage * (left.range.end - left.range.start);
-  const after = comparison.right.coverage * (right.range.end - right.range.start);
-  if (Math.max(before, after) < ALIKE_LENGTHS * Math.min(before, after)) return false;
-  return isSparse(comparison.left, left.range) || isSparse(comparison.right, right.range);
-}
-
 /** The page of a service lists the functions that keep growing. */
 function growthAddress({ type, selector, range }: Selection): string {
   return href('explore', {
@@ -87,7 +74,7 @@ interface VerdictProps {
   findings?: readonly Finding[];
 }
 
-export function DifferenceVerdict({ difference: { comparison, left, right }, findings = [] }: VerdictProps) {
+export function DifferenceVerdict({ difference: { comparison, right }, findings = [] }: VerdictProps) {
   const sizes =
     findings.length > 0 &&
     findings.map((finding) => (
@@ -95,14 +82,7 @@ export function DifferenceVerdict({ difference: { comparison, left, right }, fin
         <span class="quiet">Measured at the deploy</span> <FindingLink finding={finding} />
       </p>
     ));
-  if (!lacksSamples(comparison, left, right))
-    return <Verdict comparison={comparison} growthLink={growthAddress(right)} findings={sizes} />;
-  return (
-    <header class="card-head verdict">
-      <h2>No verdict</h2>
-      <span>One side has less than a minute of profiles, so the differences may be noise.</span>
-    </header>
-  );
+  return <Verdict comparison={comparison} growthLink={growthAddress(right)} findings={sizes} />;
 }
 
 interface TableProps {

@@ -1,76 +1,32 @@
+/** The head of a comparison. The server chooses its figures and its words, and this file only formats them. */
+
 import type { ComponentChildren } from 'preact';
-import type { Breakdown } from '../api/answers';
+import type { ComparisonCaveat, ComparisonFigure } from '../api/answers';
 import { type Amounts, amountsOfEach, basisOf, type Comparison, nameAmong, unitOfSides } from '../api/comparison';
 import { callsOf } from '../api/place';
-import { describeAllRequests, describeTraffic } from '../api/traffic';
 import { columnUnit, formatChange, formatDifference, formatSides, NO_DIFFERENCE, type Unit } from '../query/units';
 import { Estimate } from './estimate';
 import { Marks } from './marks';
 import { formatInstances, formatScaling } from './side-summary';
+import { Traffic } from './traffic';
 
-/** The number of instances has changed if one side has so many times those of the other. */
-const NOTABLE_SCALING = 1.05;
-const UNDECIDED = 'undecided: the runs may have a fixed time';
-
-interface Outcome {
-  text: string;
-  /** The class of the text: only a cause has a colour. */
-  tone: 'grew' | 'shrank' | 'quiet';
+/** One unit for an instance or a run and for its parts, so that they add up as they are written. */
+function unitOfParts(comparison: Comparison): Unit {
+  const { breakdown } = comparison;
+  const parts = breakdown ? [breakdown.rest, ...breakdown.causes] : [];
+  const amounts = [amountsOfEach(comparison), ...parts].flatMap(({ before, after }) => [before, after]);
+  return columnUnit(unitOfSides(comparison), amounts);
 }
 
-/** The verdict of a comparison in a few words. */
-function outcomeOf(comparison: Comparison): Outcome {
-  const { verdict, change, noise, concurrent, left, rows, benchmarkAdvice, requests, areEndpoints } = comparison;
-  if (benchmarkAdvice) return { text: UNDECIDED, tone: 'quiet' };
-  if (verdict === 'no-data') return { text: left.coverage === 0 ? 'no baseline' : 'nothing to compare', tone: 'quiet' };
-  const all = requests?.allRequests;
-  if (all && verdict !== 'changed')
-    return { text: describeAllRequests(all), tone: all.verdict === 'cost-more' ? 'grew' : 'quiet' };
-  if (verdict === 'unchanged') {
-    if (change !== null && Math.abs(change) > noise)
-      return { text: 'changed, but no single function explains it', tone: 'quiet' };
-    const hasMoved = !areEndpoints && rows.some(({ kind }) => kind === 'moved');
-    return { text: hasMoved ? 'code moved' : 'within usual variation', tone: 'quiet' };
-  }
-  if (verdict === 'changed') {
-    const tone = rows[0]?.kind === 'faster' ? 'shrank' : 'grew';
-    return { text: `a function ${tone}`, tone };
-  }
-  const direction = verdict === 'grew-alike' ? 'grew' : 'shrank';
-  // Sides that ran at the same time had about the same load, unless their counts tell.
-  return { text: `most ${direction} alike`, tone: concurrent && !requests ? direction : 'quiet' };
+/** `4 instances`, or `2 → 4 instances`. */
+function instancesOf({ left, right }: Comparison): string {
+  const after = formatInstances(right.instances);
+  return formatInstances(left.instances) === after ? after : formatScaling(left.instances, right.instances);
 }
 
-function scalingOf({ left, right }: Comparison): 'more' | 'fewer' | undefined {
-  if (right.instances > NOTABLE_SCALING * left.instances) return 'more';
-  return left.instances > NOTABLE_SCALING * right.instances ? 'fewer' : undefined;
-}
-
-/** The likely reason why most functions moved together, unless it is the load of the service. */
-function reasonOfRest(comparison: Comparison): string | undefined {
-  if (!comparison.breakdown) return undefined;
-  const { before, after } = comparison.breakdown.rest;
-  if (comparison.requests?.allRequests?.verdict === 'cost-more') return 'all requests alike';
-  if (comparison.areRuns) return 'in no single function';
-  const scaling = scalingOf(comparison);
-  return scaling === (after > before ? 'fewer' : 'more') ? `load spread over ${scaling} instances` : undefined;
-}
-
-function describeTotal(comparison: Comparison): string {
-  const { left, right } = comparison;
-  const instances = scalingOf(comparison)
-    ? formatScaling(left.instances, right.instances)
-    : formatInstances(right.instances);
-  return `${formatSides(left.mean, right.mean, unitOfSides(comparison))} in total, ${instances}`;
-}
-
-/** The name of all stacks that no cause explains. */
-export function titleOfRest(comparison: Comparison, { rest, isLoad }: Breakdown): string {
-  const { concurrent, type } = comparison;
-  if (!isLoad) return 'everything else';
-  // Sides that ran at the same time had about the same load, and a level is no work.
-  if (concurrent || !type.cumulative) return 'everything else alike';
-  return reasonOfRest(comparison) ?? (rest.after > rest.before ? 'more load' : 'less load');
+function formatFigure({ basis, before, after }: ComparisonFigure, comparison: Comparison): string {
+  if (basis !== 'total') return `${formatSides(before, after, unitOfParts(comparison))} ${basisOf(comparison)}`;
+  return `${formatSides(before, after, unitOfSides(comparison))} in total, ${instancesOf(comparison)}`;
 }
 
 /** `site.index → strings.Map` */
@@ -79,30 +35,30 @@ function titleOfCause(comparison: Comparison, name: string): string {
   return calls.map(nameAmong(comparison)).join(' → ');
 }
 
-/** The parts add up to the change of the cost. */
-function explain(comparison: Comparison, unit: Unit): string {
-  if (comparison.benchmarkAdvice) return UNDECIDED;
-  const { verdict, concurrent, type, breakdown, requests } = comparison;
-  const [cause, ...others] = breakdown?.causes ?? [];
-  if (breakdown && cause) {
-    const part = (title: string, all: readonly Amounts[]) => {
-      const sum = (side: keyof Amounts) => all.reduce((total, one) => total + one[side], 0);
-      return `${title} ${formatDifference(sum('before'), sum('after'), unit)}`;
-    };
-    const more = [...others, ...(breakdown.otherCauses ? [breakdown.otherCauses] : [])];
-    const second = more.length === 1 && others[0] ? titleOfCause(comparison, others[0].name) : 'other causes';
-    const rest = part(titleOfRest(comparison, breakdown), [breakdown.rest]);
-    return [
-      part(titleOfCause(comparison, cause.name), [cause]),
-      ...(more.length > 0 ? [part(second, more)] : []),
-      ...(rest.endsWith(NO_DIFFERENCE) ? [] : [rest]),
-    ].join(', ');
-  }
-  const { text } = outcomeOf(comparison);
-  if (verdict === 'unchanged' || requests?.allRequests) return text;
-  if (comparison.areRuns) return `${text}, in no single function`;
-  if (concurrent && !requests) return `${text}, although both sides ran at the same time`;
-  return type.cumulative ? `${text}, as with ${reasonOfRest(comparison) ?? 'a change of load'}` : text;
+/** The first cause, the other causes and the rest. They add up to the change of an instance or a run. */
+function formatParts(comparison: Comparison): string {
+  const { breakdown, answer } = comparison;
+  if (!breakdown) return '';
+  const unit = unitOfParts(comparison);
+  const part = (title: string, all: readonly Amounts[]) => {
+    const sum = (side: keyof Amounts) => all.reduce((total, one) => total + one[side], 0);
+    return `${title} ${formatDifference(sum('before'), sum('after'), unit)}`;
+  };
+  const [first, ...others] = breakdown.causes;
+  const more = [...others, ...(breakdown.otherCauses ? [breakdown.otherCauses] : [])];
+  const second = more.length === 1 && others[0] ? titleOfCause(comparison, others[0].name) : 'other causes';
+  const rest = answer.rest && part(answer.rest.title, [breakdown.rest]);
+  return [
+    ...(first ? [part(titleOfCause(comparison, first.name), [first])] : []),
+    ...(more.length > 0 ? [part(second, more)] : []),
+    ...(rest && !rest.endsWith(NO_DIFFERENCE) ? [rest] : []),
+  ].join('; ');
+}
+
+/** The head has no room for the limits that each comparison has. */
+function Caveat({ kind, text }: ComparisonCaveat) {
+  if (kind === 'method') return null;
+  return <span class={kind === 'truncated' ? 'warning' : 'incomplete'}>{text}</span>;
 }
 
 interface Props {
@@ -112,68 +68,47 @@ interface Props {
   findings?: ComponentChildren;
 }
 
-/** The change of the total or of the cost for each instance, and its explanation. */
 export function Verdict({ comparison, growthLink, findings }: Props) {
-  const { type, left, right, verdict, breakdown, areRuns, totalChange, warnings, benchmarkAdvice } = comparison;
-  if (verdict === 'no-data') return null;
-  const { requests } = comparison;
-  const besides = breakdown?.causes.length ? requests?.allRequests : undefined;
-  const { tone } = outcomeOf(comparison);
-  const each = amountsOfEach(comparison);
+  const { type, left, right, answer, doubts = [] } = comparison;
+  const { lead, second, traffic, caveats = [] } = answer;
+  if (!lead) return null;
+  const parts = formatParts(comparison);
   // The total of one instance would repeat its cost.
-  const leadsWithTotal =
-    typeof totalChange === 'number' && !areRuns && Math.max(left.instances, right.instances) > NOTABLE_SCALING;
-  const lead = leadsWithTotal ? { before: left.mean, after: right.mean } : each;
-  const parts = breakdown ? [breakdown.rest, ...breakdown.causes] : [];
-  const amounts = [each, ...parts].flatMap(({ before, after }) => [before, after]);
-  const unit = columnUnit(unitOfSides(comparison), amounts);
-  const ofEach = `${formatSides(each.before, each.after, unit)} ${basisOf(comparison)}`;
-  // A function can grow while the whole shrinks.
-  const agrees = lead.after > lead.before === (tone === 'grew');
+  const hasSecond = second && instancesOf(comparison) !== formatInstances(1);
   return (
     <header class="card-head verdict">
-      {requests && (
+      {traffic && (
         <span class="traffic">
-          {describeTraffic(requests)}
-          {besides && ` Besides, ${describeAllRequests(besides)}.`}
+          <Traffic lines={traffic} />
         </span>
       )}
-      <h2 class={agrees || tone === 'quiet' ? tone : ''}>{formatChange(lead.before, lead.after)}</h2>
-      <span>
+      <h2 class={answer.tone}>{formatChange(lead.before, lead.after)}</h2>
+      <span class="leading">
         {findings && 'over the times that are shown: '}
-        {leadsWithTotal ? describeTotal(comparison) : ofEach}
+        {formatFigure(lead, comparison)}
       </span>
       {(left.isEstimate || right.isEstimate) && <Estimate />}
+      {hasSecond && <span class="quiet">{formatFigure(second, comparison)}</span>}
       <span>
-        {leadsWithTotal && <span class="quiet">{ofEach}: </span>}
-        <span class="mean">{explain(comparison, unit)}</span>
+        <span class="conclusion">{answer.conclusion}</span>
+        {parts && ': '}
+        <span class="mean">{parts}</span>
       </span>
       {findings}
       {!type.cumulative && lead.after > lead.before && (
-        <a href={growthLink} data-page title="A comparison cannot tell a leak from more use">
+        <a href={growthLink} data-page>
           Does it keep growing?
         </a>
       )}
       <Marks of={[left, right]} />
-      {benchmarkAdvice && <span class="incomplete">{benchmarkAdvice}</span>}
-      {warnings.includes('warming-up') && (
-        <span class="incomplete">
-          The runtime compiles more than before, as it does after a start. That is not counted as a cause.
+      {doubts.map(({ id, reason, remedy }) => (
+        <span key={id} class="incomplete">
+          Undecided: {reason}. {remedy}.
         </span>
-      )}
-      {warnings.includes('unused-requests') && (
-        <span class="incomplete">
-          The counts of requests are not used: they do not cover both sides, or lack a label of the selection.
-        </span>
-      )}
-      {warnings.includes('unsampled') && (
-        <span class="incomplete">
-          The sides differ in their time without a stack, as on a busy machine. Only the total counts that change.
-        </span>
-      )}
-      {warnings.includes('truncated') && (
-        <span class="warning">The profiles are too large: small functions are missing.</span>
-      )}
+      ))}
+      {caveats.map((caveat) => (
+        <Caveat key={caveat.text} {...caveat} />
+      ))}
     </header>
   );
 }

@@ -23,11 +23,10 @@ function describeAffected({ instances: { affected, total }, instanceNames = [] }
 
 const nameOfWork = (work: string) => (work === 'compilation' ? 'JIT compilation' : work.replaceAll('-', ' '));
 
-/** The effects of a finding on the runtime, or a doubt. */
-function notesOf({ function: name, requests, runtimeWork, allocations, effects = [], unit }: Regression): string[] {
+/** The effects of a finding on the runtime. */
+function notesOf({ runtimeWork, allocations, effects = [], unit }: Regression): string[] {
   const work = runtimeWork ? nameOfWork(runtimeWork) : '';
   return [
-    name === ALL_FUNCTIONS && !requests ? 'may also have more load' : '',
     allocations ? `adds ${formatShare(allocations, 1)} to the allocations, so that ${work} costs more` : work,
     ...effects.map((effect) => `${nameOfWork(effect.work)} +${formatValue(effect.cost, unit)}`),
   ].filter(Boolean);
@@ -73,7 +72,7 @@ export function RegressionFacts({ regression }: { regression: Regression }) {
           ...(isNotice ? [['Alert', 'none, because this is a notice'] as const] : []),
           ...(call ? [['Calls', <FunctionLink key="call" name={call} />] as const] : []),
           ...(endpoint ? [['Endpoint', endpoint] as const] : []),
-          ...(notes ? [[everywhere ? 'Note' : 'Runtime', notes] as const] : []),
+          ...(notes ? [['Runtime', notes] as const] : []),
         ]}
       />
       {!everywhere && !waiting && (

@@ -1,8 +1,8 @@
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Regression } from '../api/regressions';
-import { describeTraffic } from '../api/traffic';
 import { Problem } from '../components/notices';
+import { Traffic } from '../components/traffic';
 import { formatInstant } from '../query/time';
 import { regressions, utc } from '../state/session';
 import { now } from '../state/time';
@@ -33,7 +33,7 @@ function describeCause(regression: Regression): string {
 
 /** The answer: one sentence with one size, then the line, the parts of the size and the remedy. `children` are its actions. */
 export function FindingHead({ regression, children }: { regression: Regression; children: ComponentChildren }) {
-  const { topic, sinceMs, headline, cause, requests, parts, remedy } = regression;
+  const { topic, sinceMs, headline, cause, traffic, parts, remedy } = regression;
   return (
     <header class="card finding-head">
       <div>
@@ -45,7 +45,11 @@ export function FindingHead({ regression, children }: { regression: Regression; 
       </div>
       <h1>{headline}</h1>
       {cause && <p class="cause">{describeCause(regression)}</p>}
-      {requests && <p class="parts">{describeTraffic(requests)}</p>}
+      {traffic && (
+        <p class="parts">
+          <Traffic lines={traffic} />
+        </p>
+      )}
       {parts && <p class="parts quiet">Of the change: {parts}.</p>}
       {remedy && (
         <p class="remedy">
