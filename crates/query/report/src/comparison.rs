@@ -158,7 +158,7 @@ pub struct CauseCost {
 pub struct SideSummary {
     /// The plain sum of the samples.
     pub sum: i64,
-    /// The rate or level of all instances together. Like `instances`, it leaves out the minutes of a [rollout](findings.md#rollouts).
+    /// The rate or level of all instances together. Like `instances`, it leaves out the minutes of a [rollout](findings.md#totals-of-versions).
     pub value: f64,
     /// The rate or level of one instance.
     pub cost: f64,
