@@ -5,6 +5,8 @@ use flamestore_tests::history::{CAUSE, END, FLAGS, Past, SLOWER, USUAL};
 use flamestore_tests::{Client, Server};
 use serde_json::{Value, json};
 
+use super::mcp::{call, has};
+
 /// Returns a request for the minutes 0 to 30 and 30 to 60, with further fields.
 fn request(past: &Past, fields: Value) -> Value {
     let side = |from: i64| json!({"profileTypeID": CPU, "labelSelector": "{}", "start": past.time_ms(from), "end": past.time_ms(from + 30)});
@@ -47,6 +49,10 @@ fn a_comparison_judges_its_conditions_whatever_its_limit() {
     assert!(results[0]["text"].as_str().unwrap().contains(CAUSE), "{results}");
     assert_eq!(report.get("doubts"), None);
     assert_eq!(compare(json!({})).get("conditions"), None);
+
+    let arguments = json!({"from": past.time_ms(30), "until": past.time_ms(60), "condition": "regression>5%"});
+    let sentence = format!("regression>5% holds: {}.", results[0]["text"].as_str().unwrap());
+    has(&call(&client, "compare", arguments), &[&sentence]);
 }
 
 #[test]

@@ -21,6 +21,8 @@ use crate::{Toolbox, names};
 
 /// The default range for two versions. The older one has often ended more than an hour ago.
 const VERSIONS_RANGE_MS: i64 = 24 * HOUR_MS;
+/// The result of a condition names up to five functions.
+const MAX_RESULT_BYTES: usize = 600;
 
 impl Toolbox {
     pub(crate) async fn compare(&self, arguments: &Arguments) -> Result<Page, Fault> {
@@ -30,10 +32,12 @@ impl Toolbox {
         let mut left = self.baseline(arguments, &mut right).await.map_err(|fault| fault.at("baseline"))?;
         let filter = arguments.get("name_filter");
         let search = Search::new(filter.unwrap_or_default(), Vec::new());
+        let gate = Gate::new(arguments.get("condition").map(str::to_owned).as_slice(), None)?;
+        gate.check_filter(filter.is_some())?;
         let mut request = CompareRequest {
             left: side(&left),
             right: side(&right),
-            limit: MAX_ROWS,
+            limit: gate.rows(MAX_ROWS),
             search,
             knows_traffic: true,
             graph: None,
@@ -42,7 +46,7 @@ impl Toolbox {
             std::mem::swap(&mut left, &mut right);
         }
         let mut report = self.caller.run(request).await?;
-        complete(&mut report, &Gate::default());
+        complete(&mut report, &gate);
         if report.verdict == Conclusion::NoData {
             let (name, empty) = if report.left.sum == 0 { ("the baseline", &left) } else { ("the selection", &right) };
             let query = empty.query();
@@ -88,6 +92,7 @@ impl Toolbox {
         };
         let unit = if report.is_of_runs() { "run" } else { "instance" };
         let mut notes = result(&report);
+        notes.extend(report.conditions.iter().map(|result| result.words(|text| names::shown(text, MAX_RESULT_BYTES))));
         notes.extend([
             format!("Costs are those of one {unit}, with callees. A cause has only the stacks that it explains."),
             describe("Before", &left, report.left),

@@ -53,6 +53,9 @@ const VERSION: Parameter = text("version", "Only this version of the service.");
 const NAME_FILTER: Parameter =
     text("name_filter", "Lists only names that contain this text or match this regular expression, in any case.");
 
+const CONDITION: Parameter =
+    text("condition", "Also judges this condition of a CI gate: regression>5%, cost>5% or slower>5%, with any number.");
+
 const ID: Parameter = text("id", "Only the samples of this trace, span or profile. Values are then sums.");
 
 const EARLIER: Parameter =
@@ -196,7 +199,7 @@ impl Tool {
             Tool::Services => [&[NAME_FILTER, PROFILE_TYPE, LABELS], SHARED].concat(),
             Tool::Regressions => [&[SERVICE, LABELS], SHARED].concat(),
             Tool::TopFunctions => [SELECTION, &[ID, NAME_FILTER, SORT_BY], STACKS, SHARED].concat(),
-            Tool::Compare => [SELECTION, BASELINE, &[NAME_FILTER], SHARED].concat(),
+            Tool::Compare => [SELECTION, BASELINE, &[NAME_FILTER, CONDITION], SHARED].concat(),
             Tool::CallersCallees => [&[FUNCTION, ID], SELECTION, STACKS, SHARED].concat(),
             Tool::Spans => [&[ID], SELECTION, SHARED].concat(),
             Tool::Advice => [&[SERVICE, LABELS], SHARED].concat(),
