@@ -10,7 +10,7 @@ use flamestore_model::measure::Measure;
 use flamestore_model::query_text::sides;
 use flamestore_model::{MillisRange, Missing, Selector};
 use flamestore_report::condition::{Condition, Unit};
-use flamestore_report::{Report, Warning};
+use flamestore_report::{Report, SideSummary, Warning};
 
 use crate::answer::Functions;
 use crate::client::Client;
@@ -41,8 +41,6 @@ use changes::{Change, Changes};
 pub(crate) use same_work::{SameWork, of_same_work};
 use verdict::Verdict;
 
-/// The ranges of a table and of the report can differ by a millisecond.
-const MEAN_TOLERANCE: f64 = 0.01;
 const EXAMPLES: &str = "Examples:
   flamectl diff checkout --offset 7d
   flamectl diff before.pb.gz after.pb.gz --fail-if 'regression>5%' -o markdown";
@@ -184,11 +182,11 @@ impl Compared {
 
     /// Whether the totals are the means of a gauge. Flamestore 0.7, and a server with `querier.sum_gauges`, give sums instead.
     fn has_means(&self, report: &Report) -> bool {
-        let is_mean = |total: i64, mean: f64| (total as f64 - mean).abs() <= 1.0 + MEAN_TOLERANCE * mean;
+        // `value` leaves out the minutes of a rollout, so a mean is only nearer to it than to `sum`.
+        let is_mean =
+            |total: i64, side: SideSummary| (total as f64 - side.value).abs() <= 1.0 + total.abs_diff(side.sum) as f64;
         let whole = self.changes.whole;
-        self.right.profile_type.is_gauge()
-            && is_mean(whole.left, report.left.value)
-            && is_mean(whole.right, report.right.value)
+        self.right.profile_type.is_gauge() && is_mean(whole.left, report.left) && is_mean(whole.right, report.right)
     }
 
     fn measure(&self) -> Measure {
@@ -411,7 +409,7 @@ pub(crate) mod tests {
     use flamestore_compare::{Comparer, Setting, Side};
     use flamestore_flamegraph::FunctionTable;
     use flamestore_model::QuantityKind;
-    use flamestore_report::{Amount, SideSummary};
+    use flamestore_report::Amount;
 
     use super::*;
     use crate::answer::tests::{functions, tree};
