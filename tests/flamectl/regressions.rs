@@ -51,6 +51,17 @@ fn a_slower_canary_beside_nine_pods_fails_the_build() {
 }
 
 #[test]
+fn the_handler_of_another_endpoint_has_not_moved() {
+    let fleet = Fleet::start();
+    for name in ["showItem", "showCart"] {
+        let stacks = format!("main;serve;{name};render 1200\nmain;serve;route 3000\n");
+        fleet.push(&format!("app.cpu{{span_name={name}}}"), 0..15, &stacks);
+    }
+    let table = words(&fleet.run(0..15, &["diff", r#"{span_name="showItem"}"#, r#"{span_name="showCart"}"#]));
+    assert!(table.contains("alike showCart (the same work as showItem)") && !table.contains("moved"), "{table}");
+}
+
+#[test]
 fn harmless_changes_pass_the_build() {
     let fleet = Fleet::start();
     fleet.push("app.cpu{version=1}", 0..15, USUAL);

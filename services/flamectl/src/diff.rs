@@ -483,6 +483,7 @@ pub(crate) mod tests {
             conditions: Vec::new(),
             answer: Default::default(),
             swapped: false,
+            are_endpoints: false,
             graph: None,
         };
         flamestore_verdict::complete(&mut report, &Default::default());

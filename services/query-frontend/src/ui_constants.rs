@@ -10,12 +10,14 @@ use flamestore_flamegraph::quantity::MAX_GAP;
 use flamestore_flamegraph::summary::{FEW_SERVICES, SHORTEST_PERIOD_NANOS};
 use flamestore_limits::Limits;
 use flamestore_model::measure::{MAX_MISPLACED_SHARE, MIN_COVERAGE, MIN_MEASURED};
-use flamestore_model::senders::{PROCESS_LABELS, RECORDER_LABEL, SANITISED_SCOPE, SCOPE, USUAL_DURATION_MS};
+use flamestore_model::senders::{
+    PROCESS_LABELS, RECORDER_LABEL, SANITISED_SCOPE, SCOPE, SDK_SCOPE_PREFIX, USUAL_DURATION_MS,
+};
 use flamestore_model::time::MILLISECOND_NANOS;
 use flamestore_model::unit::{UNITS, Unit};
-use flamestore_report::MAX_INSTANCE_RATIO;
 use flamestore_report::costs::{MIN_SECONDS_FOR_PRICE, MIN_SHARE_OF_RANGE};
 use flamestore_report::regressions::{ALL_FUNCTIONS, LIMITS_OF_SEARCH, PROFILING, SAME_START_MS};
+use flamestore_report::{MAX_INSTANCE_RATIO, MIN_CALL_PART};
 use flamestore_verdict::instance_outliers::MAX_INSTANCES;
 use serde_json::{Value, json};
 
@@ -48,6 +50,7 @@ fn names() -> Vec<Constant> {
         constant("DEFAULT_VERSION_LABELS", "The default of `version_labels`.", Limits::default().version_labels),
         constant("SCOPE_LABELS", "The labels that name the profiler.", vec![SCOPE, SANITISED_SCOPE]),
         constant("RECORDER_SCOPE", "Their value for `flamectl record`.", recorder_scope),
+        constant("SDK_SCOPE_PREFIX", "Their value for an SDK, without its language.", SDK_SCOPE_PREFIX),
         constant("DEMO_LABEL", "Each profile of the demo has this label, with the id of the demo.", DEMO_LABEL),
         constant("ALL_FUNCTIONS", "The function of a version that is slower in all functions.", ALL_FUNCTIONS),
         constant("PROFILING", "Stands for the work of a profiler.", PROFILING),
@@ -67,6 +70,7 @@ fn thresholds() -> Vec<Constant> {
         constant("MIN_SHARE_OF_RANGE", "Costs with data for less of their range have a note.", MIN_SHARE_OF_RANGE),
         constant("MIN_SECONDS_FOR_PRICE", "So has a price that follows from less data.", MIN_SECONDS_FOR_PRICE),
         constant("MAX_INSTANCE_RATIO", "Numbers of instances differ if their ratio is larger.", MAX_INSTANCE_RATIO),
+        constant("MIN_CALL_PART", "A call is named if it has this part of a change.", MIN_CALL_PART),
         constant("USUAL_DURATION_MS", "The longest usual duration of a profile.", USUAL_DURATION_MS),
         constant("MAX_GAP_MS", "A pause of at most this length is idle time.", ms(MAX_GAP)),
         constant("MAX_INSTANCES", "Outliers are found among so many instances.", MAX_INSTANCES),

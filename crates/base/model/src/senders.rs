@@ -99,6 +99,8 @@ pub const PROCESS_LABELS: [&str; 10] = [
 
 /// The label that names the profiler.
 pub const SCOPE: &str = "otel.scope.name";
+/// Pyroscope's SDKs send this scope, followed by their language.
+pub const SDK_SCOPE_PREFIX: &str = "com.grafana.pyroscope/";
 /// The server gives the profiles of Datadog's profilers this scope, followed by their language.
 pub const DATADOG_SCOPE_PREFIX: &str = "com.datadoghq/";
 /// The value of [`names::SPY`] for their uploads.
@@ -423,7 +425,7 @@ pub const FAMILIES: &[Family] = &[
         is_external: true,
         ..OTHER_FAMILY
     },
-    Family { kind: ProfilerKind::Sdk, condition: Condition::ScopePrefix("com.grafana.pyroscope/"), ..OTHER_FAMILY },
+    Family { kind: ProfilerKind::Sdk, condition: Condition::ScopePrefix(SDK_SCOPE_PREFIX), ..OTHER_FAMILY },
     Family { kind: ProfilerKind::Alloy, condition: Condition::ScopePrefix("com.grafana.alloy/"), ..OTHER_FAMILY },
     Family {
         kind: ProfilerKind::Datadog,

@@ -45,7 +45,9 @@ impl Toolbox {
         if request.take_earlier_baseline() {
             std::mem::swap(&mut left, &mut right);
         }
+        let are_endpoints = request.compares_endpoints();
         let mut report = self.caller.run(request).await?;
+        report.are_endpoints = are_endpoints;
         complete(&mut report, &gate);
         if report.verdict == Conclusion::NoData {
             let (name, empty) = if report.left.sum == 0 { ("the baseline", &left) } else { ("the selection", &right) };

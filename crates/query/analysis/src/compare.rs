@@ -11,6 +11,7 @@ use flamestore_flamegraph::quantity::QuantityKind;
 use flamestore_flamegraph::{LibraryTotals, TreeLabels};
 use flamestore_model::Fault;
 use flamestore_model::frame::is_anonymous;
+use flamestore_model::labels::names::SPAN_NAME;
 use flamestore_report::graph::DifferenceGraph;
 use flamestore_report::{Report, RowKind, Warning};
 use flamestore_tasks::blocking;
@@ -65,6 +66,15 @@ impl CompareRequest {
             std::mem::swap(left, right);
         }
         swaps
+    }
+
+    /// Returns whether the sides select different endpoints.
+    pub fn compares_endpoints(&self) -> bool {
+        let conditions = |side: &MergeRequest| {
+            let of_endpoint = side.wanted.selector.matchers.iter().filter(|matcher| matcher.name == SPAN_NAME);
+            Vec::from_iter(of_endpoint.map(|matcher| (matcher.op, matcher.value.clone())))
+        };
+        conditions(&self.left) != conditions(&self.right)
     }
 }
 

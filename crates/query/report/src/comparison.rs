@@ -76,6 +76,9 @@ pub struct Report {
     /// The right side of the request became the baseline, which is `left` here.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub swapped: bool,
+    /// The sides have different conditions on `span_name`. A `moved` function then does the same work as one of the other side.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub are_endpoints: bool,
     /// Only if the request has `graph`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub graph: Option<DifferenceGraph>,

@@ -26,7 +26,7 @@ pub mod targets;
 pub mod traffic;
 pub mod wording;
 
-pub use comparison::words::{MAX_INSTANCE_RATIO, SumLine, signed};
+pub use comparison::words::{MAX_INSTANCE_RATIO, MIN_CALL_PART, SumLine, signed};
 pub use comparison::{
     Amount, Amounts, Breakdown, Call, CauseCost, Conclusion, CostChange, Report, Row, RowKind, SideSummary, Warning,
 };

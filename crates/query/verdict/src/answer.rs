@@ -71,10 +71,12 @@ pub(crate) fn kind_words(report: &Report) -> KindWords {
     };
     // With another load, such a function has changed by much more than its noise.
     let noise = if report.common == 0.0 { "noise" } else { "no cause" };
+    // The handler of another endpoint has not moved.
+    let moved = if report.are_endpoints { "alike" } else { "moved" };
     KindWords {
         slower: slower.to_owned(),
         faster: faster.to_owned(),
-        moved: "moved".to_owned(),
+        moved: moved.to_owned(),
         follows: "follows".to_owned(),
         noise: noise.to_owned(),
         traffic: "traffic".to_owned(),

@@ -113,6 +113,7 @@ pub fn report(stacks: Stacks, facts: Facts<'_>, wanted: RowsWanted<'_>) -> Expla
         conditions: Vec::new(),
         answer: Default::default(),
         swapped: false,
+        are_endpoints: false,
         graph: None,
     };
     let causes = if facts.traffic.is_some() { comparison.causes() } else { Vec::new() };

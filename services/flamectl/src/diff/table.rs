@@ -5,7 +5,7 @@ use std::io::{self, Write};
 use flamestore_model::QuantityKind;
 use flamestore_model::measure::{Column, Gauge, gaps, instances};
 use flamestore_report::answer::CaveatKind;
-use flamestore_report::{CostChange, Report, Row, RowKind};
+use flamestore_report::{CostChange, MIN_CALL_PART, Report, Row, RowKind};
 
 use crate::columns::{Lines, plain};
 use crate::merged::Selection;
@@ -18,8 +18,6 @@ const MAX_NOISE_ROWS: usize = 5;
 const MAX_CALLS: usize = 3;
 /// Maximum number of names in the line of the functions that follow from a cause.
 const MAX_FOLLOWERS: usize = 3;
-/// A caller or callee is listed if it has at least this part of the change.
-const MIN_CALL_PART: f64 = 0.1;
 
 /// Writes both sides, the result, and the first `limit` functions. If `limit` is 0, writes all rows.
 pub(crate) fn write(
@@ -119,7 +117,7 @@ impl Entry {
         Entry {
             costs: Some(row.costs),
             kind: report.answer.kinds.of(row.kind).to_owned(),
-            text: format!("{indent}{}{}{}", row.path().join(" → "), relation(row), growth.unwrap_or_default()),
+            text: format!("{indent}{}{}{}", row.path().join(" → "), relation(report, row), growth.unwrap_or_default()),
             colour: match row.kind {
                 RowKind::Slower => Paint::bad,
                 RowKind::Faster => Paint::good,
@@ -180,9 +178,10 @@ fn names(rows: &[&Row]) -> String {
 }
 
 /// Returns the text after the name of a function.
-fn relation(row: &Row) -> String {
+fn relation(report: &Report, row: &Row) -> String {
     match (row.kind, &row.related) {
         (RowKind::Follows, _) => String::new(),
+        (RowKind::Moved, Some(other)) if report.are_endpoints => format!("  (the same work as {other})"),
         (RowKind::Moved, Some(other)) if row.change < 0.0 => format!("  (now in {other})"),
         (_, Some(other)) => format!("  (was in {other})"),
         (RowKind::Slower, None) if row.total.left.sum == 0 => "  (new)".to_owned(),

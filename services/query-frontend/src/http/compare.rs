@@ -46,8 +46,10 @@ async fn compare(State(frontend): State<Arc<Frontend>>, request: Request) -> Res
         if swapped {
             gate.swap_sides();
         }
+        let are_endpoints = request.compares_endpoints();
         let mut report = caller.run(request).await?;
         report.swapped = swapped;
+        report.are_endpoints = are_endpoints;
         blocking(move || {
             flamestore_verdict::complete(&mut report, &gate);
             report

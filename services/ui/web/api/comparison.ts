@@ -31,8 +31,6 @@ export interface Comparison extends Omit<answers.ComparisonReport, 'left' | 'rig
   right: Summary;
   /** The sides are runs that end, so all values but those of `left` and `right` are amounts. */
   areRuns: boolean;
-  /** The sides are different endpoints, whose handlers may do the same work. */
-  areEndpoints?: boolean;
   rows: FunctionChange[];
 }
 

@@ -3,7 +3,6 @@
 import { type FlameGraph, fromLevels, type Levels, weighted } from '../flame/graph';
 import type { FunctionOrigin } from '../flame/kinds';
 import { type ProfileType, profileType, sumOf } from '../query/profile-type';
-import { formatMatcher, parseQuery } from '../query/selector';
 import { MINUTE, type Period, type Range } from '../query/time';
 import type { ComparisonReport, LineReport, MissingNames } from './answers';
 import type { Client } from './client';
@@ -140,13 +139,6 @@ export function narrowsStacks({ filter = {}, callSite = [] }: Selection): boolea
 /** Whether the only filter of stacks is the name of one function. */
 export function isOfOneFunction({ filter = {}, callSite = [] }: Selection): boolean {
   return filter.include?.length === 1 && [callSite, ...Object.values(filter)].flat().length === 1;
-}
-
-/** Whether two selections have different conditions on the endpoint. */
-function areEndpoints(left: Selection, right: Selection): boolean {
-  const conditions = ({ selector }: Selection) =>
-    (parseQuery(selector)?.matchers ?? []).filter(({ name }) => name === 'span_name').map(formatMatcher);
-  return String(conditions(left)) !== String(conditions(right));
 }
 
 /** The selection narrowed to the stacks that have a function. */
@@ -340,8 +332,7 @@ export class Querier {
 
   /** `search` and `functions` narrow the rows before `limit` does. */
   async compare(left: Selection, right: Selection, options: CompareOptions, signal?: AbortSignal): Promise<Comparison> {
-    const report = await this.comparisonReport(left, right, options, undefined, signal);
-    return { ...readComparison(report), areEndpoints: areEndpoints(left, right) };
+    return readComparison(await this.comparisonReport(left, right, options, undefined, signal));
   }
 
   /** Both are made of the same merges. `origins` are missing if the server cannot tell them all. */
@@ -350,7 +341,7 @@ export class Querier {
     if (!graph) throw new Error('The comparison has no graph.');
     const sums = fromLevels(graph, 'difference');
     const origins = graph.origins?.map((origin): FunctionOrigin => ({ ...origin, kind: origin.kind ?? 'unknown' }));
-    return { comparison: { ...readComparison(report), areEndpoints: areEndpoints(left, right) }, sums, origins };
+    return { comparison: readComparison(report), sums, origins };
   }
 
   private comparisonReport(

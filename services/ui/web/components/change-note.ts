@@ -1,9 +1,8 @@
 import type { Comparison, FunctionChange } from '../api/comparison';
+import { MIN_CALL_PART } from '../query/constants';
 import { includesWaiting, shortTypeOf } from '../query/profile-type';
 import { formatRate, formatTimes } from '../query/units';
 
-/** A caller or callee is named, or has a colour, if it accounts for more than this part of a function's change. */
-export const NOTABLE_PART = 0.1;
 /** From this factor on, the note of a cause has it. */
 const NOTABLE_FACTOR = 2;
 
@@ -33,7 +32,7 @@ export function describeChange(
   if (kind === 'follows') return related ? `because of ${name(related)}` : '';
   if (kind === 'moved' && areEndpoints) return `the same work as ${related ? name(related) : 'on the other side'}`;
   if (kind === 'moved') return related ? `moved ${row.after > row.before ? 'from' : 'to'} ${name(related)}` : 'moved';
-  const callers = row.callers.filter((call) => call.change / change > NOTABLE_PART).map((call) => name(call.name));
+  const callers = row.callers.filter((call) => call.change / change >= MIN_CALL_PART).map((call) => name(call.name));
   return [
     includesWaiting(type) && shortTypeOf(type) !== 'wall' && (kind === 'slower' ? 'waits more' : 'waits less'),
     describeSize(row),

@@ -2,11 +2,12 @@ import type { ComponentChildren } from 'preact';
 import { type Amounts, basisOf, type Call, type Comparison, type FunctionChange, unitOfSides } from '../api/comparison';
 import type { Selection } from '../api/querier';
 import { functionOf } from '../flame/names';
+import { MIN_CALL_PART } from '../query/constants';
 import { columnUnit, formatDifference, formatSides } from '../query/units';
 import { useLoad } from '../state/load';
 import { set } from '../state/location';
 import { querier, tenant } from '../state/session';
-import { describeChange, isChange, NOTABLE_PART, toneOf } from './change-note';
+import { describeChange, isChange, toneOf } from './change-note';
 import { Facts } from './facts';
 import { FunctionLink } from './function-name';
 import { type Column, FunctionTable } from './function-table';
@@ -15,7 +16,7 @@ import { sideColumns } from './side-columns';
 
 function Calls({ of, row, comparison }: { of: 'callers' | 'callees'; row: FunctionChange; comparison: Comparison }) {
   const title = of === 'callers' ? 'Callers' : 'Callees';
-  const least = isChange(row) ? NOTABLE_PART * Math.abs(row.change) : Number.POSITIVE_INFINITY;
+  const least = isChange(row) ? MIN_CALL_PART * Math.abs(row.change) : Number.POSITIVE_INFINITY;
   const tone = ({ change, before, after }: Call) => {
     if (change > least) return 'grew';
     // A call that only missed a growing load is no saving.

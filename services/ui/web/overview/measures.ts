@@ -1,14 +1,14 @@
 /** The measures of the overview, and the settings with which profilers send them. */
 
-import { RECORDER_SCOPE } from '../query/constants';
+import { RECORDER_SCOPE, SDK_SCOPE_PREFIX } from '../query/constants';
 import { haveOneMeasure, type ProfileType, shortTypeOf, typesWithSums } from '../query/profile-type';
 
 /** The value of the label `otel.scope.name` that each profiler sends. */
 export const PROFILERS = [
-  { name: 'Go', scope: 'com.grafana.pyroscope/go' },
-  { name: 'Java', scope: 'com.grafana.pyroscope/java' },
-  { name: 'Python', scope: 'com.grafana.pyroscope/python' },
-  { name: 'Node.js', scope: 'com.grafana.pyroscope/nodejs' },
+  { name: 'Go', scope: `${SDK_SCOPE_PREFIX}go` },
+  { name: 'Java', scope: `${SDK_SCOPE_PREFIX}java` },
+  { name: 'Python', scope: `${SDK_SCOPE_PREFIX}python` },
+  { name: 'Node.js', scope: `${SDK_SCOPE_PREFIX}nodejs` },
   { name: 'flamectl record', scope: RECORDER_SCOPE },
 ] as const;
 export type Profiler = (typeof PROFILERS)[number]['name'];

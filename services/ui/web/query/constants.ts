@@ -12,6 +12,9 @@ export const SCOPE_LABELS = ["otel.scope.name","otel_scope_name"];
 /** Their value for `flamectl record`. */
 export const RECORDER_SCOPE = "flamectl/record";
 
+/** Their value for an SDK, without its language. */
+export const SDK_SCOPE_PREFIX = "com.grafana.pyroscope/";
+
 /** Each profile of the demo has this label, with the id of the demo. */
 export const DEMO_LABEL = "flamestore_demo";
 
@@ -50,6 +53,9 @@ export const MIN_SECONDS_FOR_PRICE = 1800.0;
 
 /** Numbers of instances differ if their ratio is larger. */
 export const MAX_INSTANCE_RATIO = 1.05;
+
+/** A call is named if it has this part of a change. */
+export const MIN_CALL_PART = 0.1;
 
 /** The longest usual duration of a profile. */
 export const USUAL_DURATION_MS = 300000;

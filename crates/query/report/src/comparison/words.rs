@@ -7,6 +7,8 @@ use super::{CostChange, Report, Row, RowKind};
 
 /// Numbers of instances differ if their ratio is larger.
 pub const MAX_INSTANCE_RATIO: f64 = 1.05;
+/// A caller or callee is named if it has at least this part of the change of a function.
+pub const MIN_CALL_PART: f64 = 0.1;
 
 /// A line of a comparison that is no function.
 pub struct SumLine<'a> {
