@@ -128,12 +128,27 @@ fn each_format_has_the_verdict_and_the_log_has_it_too() {
 fn too_few_runs_are_undecided() {
     let ran = Project::new().bench(&["true", "true", GATE[0], GATE[1], "--max-time", "0"]);
     ran.failed(9, "--max-time");
-    assert!(String::from_utf8_lossy(&ran.out).contains("wall time"), "{ran:?}");
+    assert!(String::from_utf8_lossy(&ran.out).contains("the whole command, which has printed no benchmark"), "{ran:?}");
+}
+
+#[test]
+fn a_benchmark_that_vanishes_does_not_pass_but_a_new_one_does() {
+    let project = Project::new();
+    let both = printing("100", "900");
+    let one = format!("{both} | grep Price");
+    let ran = project.bench(&[&both, &one, GATE[0], GATE[1], "-o", "markdown"]);
+    ran.failed(9, "only before: BenchmarkTax");
+    assert_eq!(project.bench(&[&one, &both, GATE[0], GATE[1]]).code, Some(0));
+
+    let later = format!("if test -e ran; then {one}; else touch ran; {both}; fi");
+    let ran = project.bench(&[&both, &later, "--warmup", "0"]);
+    ran.failed(7, "BenchmarkTax had a result in the first run, but none in run 2");
 }
 
 #[test]
 fn a_harness_without_results_is_not_judged_by_its_wall_time() {
-    for command in ["echo '# JMH version: 1.37'", "echo PASS # ./bench -test.bench=Typo"] {
+    let pytest = "echo 3 skipped # pytest --benchmark-only";
+    for command in ["echo '# JMH version: 1.37'", "echo PASS # ./bench -test.bench=Typo", pytest] {
         Project::new().bench(&[command, command]).failed(7, "has printed no time of a benchmark");
     }
 }
@@ -194,6 +209,44 @@ fn the_working_tree_is_compared_with_a_revision_and_stays_as_it_is() {
     assert_eq!(fs::read(project.path("shop/.git/index")).unwrap(), index);
     assert_eq!(project.git("status --porcelain --ignored"), status);
     project.check_nothing_is_left();
+}
+
+#[test]
+#[ignore = "needs git"]
+fn the_sides_do_not_share_the_folders_of_cargo() {
+    let project = Project::in_git();
+    let write_program = |nanos: u32| {
+        project.write("rust/main.rs", &format!(r#"fn main() {{ println!("BenchmarkPrice\t9\t{nanos} ns/op") }}"#));
+    };
+    fs::create_dir(project.path("shop/rust")).unwrap();
+    let manifest = "[package]\nname = 'shop'\nedition = '2021'\n[[bin]]\nname = 'shop'\npath = 'main.rs'\n";
+    project.write("rust/Cargo.toml", manifest);
+    write_program(100);
+    project.git("add .");
+    project.git("-c user.name=a -c user.email=a@example.org commit --quiet --message second");
+    write_program(150);
+
+    let shared = project.path("shared");
+    let cargo_home = project.path("cargo");
+    fs::create_dir(&cargo_home).unwrap();
+    // The proxy of rustup would need the real home folder.
+    let toolchain = Path::new(env!("CARGO")).parent().unwrap();
+    let path = format!("{}:{}", toolchain.display(), std::env::var("PATH").unwrap());
+    let run = ["--build", "cd rust && cargo build --offline", "rust/target/debug/shop", GATE[0], GATE[1]];
+    for key in ["target-dir", "build-dir", "CARGO_TARGET_DIR"] {
+        let mut command = project.command(&["--against", "HEAD"]);
+        command.args(run).env("PATH", &path).env("CARGO_HOME", &cargo_home);
+        let mut config = String::new();
+        if key.starts_with("CARGO_") {
+            command.env(key, &shared);
+        } else {
+            config = format!("[build]\n{key} = '{}'\n", shared.display());
+        }
+        fs::write(cargo_home.join("config.toml"), config).unwrap();
+        let ran = Ran::of(command.output().unwrap());
+        assert!(String::from_utf8_lossy(&ran.out).contains("FAIL regression>5%: BenchmarkPrice +50.0%"), "{ran:?}");
+        assert!(!shared.exists(), "{key}");
+    }
 }
 
 #[test]

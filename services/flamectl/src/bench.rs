@@ -3,6 +3,7 @@
 //! The [timed runs](timings) have no profiler, and alone decide whether something has changed. Further runs are
 //! [recorded](profiles), and only name the cause.
 
+mod cargo;
 mod gate;
 mod interval;
 mod profiles;
@@ -230,7 +231,7 @@ fn repeat(
         let spent = clock.since(started);
         let expected = max_time.max(spent * min_runs / timings.runs);
         progress::advance(bar, spent, expected, report::progress(&timings));
-        timings.add(&side::in_turn(sides, timings.runs, |side| side.time(runner))?);
+        timings.add(&side::in_turn(sides, timings.runs, |side| side.time(runner))?)?;
     }
     Ok(timings)
 }

@@ -30,6 +30,16 @@ pub(crate) fn has_run(output: &str) -> bool {
     HEADS.iter().any(|head| output.contains(head))
 }
 
+/// Whether a command asks for benchmarks. If it selects none, Go, pytest and criterion succeed, and print no head.
+pub(crate) fn is_started_by(command: &str) -> bool {
+    let command = format!("{command} ");
+    let has = |text: &str| command.contains(text);
+    let is_go = has("-test.bench") || (has("go test ") && has(" -bench"));
+    let is_pytest = has("pytest") && has(" --benchmark-") && !has(" --benchmark-skip") && !has(" --benchmark-disable ");
+    let is_criterion = has("cargo bench") && !has(" --no-run");
+    is_go || is_pytest || is_criterion
+}
+
 fn without_colours(text: &str) -> String {
     let mut parts = text.split("\x1b[");
     let mut plain = parts.next().unwrap_or_default().to_owned();
@@ -237,6 +247,17 @@ mod tests {
             test parse ... bench:       1,200 ns/iter (+/- 12)\n";
         let expected = ["fib 20 26500.0 None", "a/name/that/is/too/long/for/its/column 1.5 None", "parse 1200.0 None"];
         assert_eq!(results(output), expected);
+    }
+
+    #[test]
+    fn a_build_or_a_run_of_tests_asks_for_no_benchmarks() {
+        for command in ["go test -bench=.", "pytest --benchmark-only", "pytest --benchmark-disable-gc", "cargo bench x"]
+        {
+            assert!(is_started_by(command), "{command}");
+        }
+        for command in ["go test", "pytest", "pytest --benchmark-disable", "cargo bench --no-run"] {
+            assert!(!is_started_by(command), "{command}");
+        }
     }
 
     #[test]

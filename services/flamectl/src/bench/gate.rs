@@ -3,7 +3,7 @@
 use flamestore_model::measure::Measure;
 use flamestore_report::RowKind;
 use flamestore_report::condition::{Condition, Finding, Unit, What};
-use flamestore_report::gate::Doubt;
+use flamestore_report::gate::{Doubt, listed};
 
 use super::report::change_words;
 use super::timings::{Row, Timings};
@@ -14,8 +14,12 @@ use crate::failure::Failure;
 const NANOS: Measure = Measure::Time(1e-9);
 /// Without a condition, the runs end when each interval is this narrow, or narrower than its change.
 const PRECISE_WIDTH: f64 = 0.04;
-const MAX_NAMED: usize = 5;
 const NOISE: Doubt = Doubt::new("noise", "the runs vary too much", "Raise --max-time, or use a quieter machine");
+const MISSING_BENCHMARK: Doubt = Doubt::new(
+    "missing-benchmark",
+    "a benchmark of the baseline has not run on the other side",
+    "Restore it, or select only the common benchmarks in the command",
+);
 
 pub(super) struct Gate<'a> {
     conditions: &'a [Condition],
@@ -124,21 +128,25 @@ fn verdict(condition: &Condition, timings: &Timings, cause: Option<&str>) -> Ver
     answers.sort_by(|a, b| b.row.pairs.change().total_cmp(&a.row.pairs.change()));
     let (open, decided): (Vec<_>, Vec<_>) = answers.into_iter().partition(|it| it.certainty == Certainty::None);
     let (holding, passing): (Vec<_>, Vec<_>) = decided.into_iter().partition(|it| it.holds);
-    let (outcome, named) = match (&holding[..], &open[..]) {
+    let (mut outcome, named) = match (&holding[..], &open[..]) {
         ([], []) => (Outcome::Passes, &passing[..passing.len().min(1)]),
         ([], open) => (Outcome::Undecided(NOISE), open),
         (holding, _) => (Outcome::Holds, holding),
     };
     let words = |answer: &Answer<'_>| format!("{} {}", answer.row.name(), change_words(answer.row));
-    let mut says = Vec::from_iter(named.iter().take(MAX_NAMED).map(words)).join(", ");
-    if named.len() > MAX_NAMED {
-        says += &format!(" and {} more", named.len() - MAX_NAMED);
-    }
+    let mut says = listed(&Vec::from_iter(named.iter().map(words)));
     if outcome == Outcome::Passes && passing.len() > 1 {
         says += &format!(", the highest of {} benchmarks", passing.len());
     }
     if let Some(cause) = cause.filter(|_| holding.iter().any(|it| it.row.pairs.change() > 0.0)) {
         says += &format!("; slower: {cause}");
+    }
+    let missing = &timings.unpaired[0];
+    if !missing.is_empty() {
+        says += &format!("; only before: {}", listed(missing));
+        if outcome == Outcome::Passes {
+            outcome = Outcome::Undecided(MISSING_BENCHMARK);
+        }
     }
     let found = holding.iter().map(|it| it.row.name()).collect();
     Verdict { condition: condition.to_string(), outcome, found, is_known: true, says }
@@ -164,7 +172,7 @@ mod tests {
     fn judged(condition: &str, before: &Run, after: impl Fn(f64) -> Run) -> (Outcome, bool) {
         let mut timings = Timings::new([before.clone(), after(1.0)]).unwrap();
         for sign in [-1.0, 1.0].into_iter().cycle().take(9) {
-            timings.add(&[before.clone(), after(sign)]);
+            timings.add(&[before.clone(), after(sign)]).unwrap();
         }
         let conditions = [Condition::parse(condition).unwrap()];
         let gate = Gate::new(&conditions).unwrap();

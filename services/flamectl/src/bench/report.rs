@@ -192,9 +192,13 @@ impl Results<'_> {
     }
 
     fn method(&self) -> String {
-        let of_iteration = if self.timings.benchmarks.is_empty() { "" } else { "Times of one iteration. " };
+        let times = if self.timings.benchmarks.is_empty() {
+            "Times of the whole command, which has printed no benchmark"
+        } else {
+            "Times of one iteration"
+        };
         let confidence = 100.0 * (1.0 - RISK);
-        format!("{of_iteration}{} of each side, intervals of {confidence:.0} %.", runs(self.timings.runs))
+        format!("{times}. {} of each side, intervals of {confidence:.0} %.", runs(self.timings.runs))
     }
 
     fn method_of_profiles(&self) -> String {

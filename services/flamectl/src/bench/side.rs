@@ -11,8 +11,6 @@ use crate::failure::Failure;
 use crate::harness;
 
 pub(super) const SHELL: &str = "/bin/sh";
-/// With these, both sides would build into one folder, and run the same program.
-const OUTPUT_VARIABLES: [&str; 2] = ["CARGO_TARGET_DIR", "CARGO_BUILD_TARGET_DIR"];
 
 pub(super) struct Side {
     pub(super) command: String,
@@ -39,7 +37,7 @@ impl Side {
     pub(super) fn time(&self, runner: &Runner<'_>) -> Result<Run, Failure> {
         let Finished { wall, cpu, output, .. } = self.run(runner, self.program(SHELL).args(["-c", &self.command]))?;
         let benchmarks = harness::read(&output);
-        if benchmarks.is_empty() && (harness::has_run(&output) || self.asks_for_go_benchmarks()) {
+        if benchmarks.is_empty() && (harness::has_run(&output) || harness::is_started_by(&self.command)) {
             let message = format!("{} has printed no time of a benchmark{}", self.what(), last_lines(&output));
             return Err(Failure::nothing(message));
         }
@@ -59,17 +57,12 @@ impl Side {
         let mut command = Command::new(program);
         if let Some(checkout) = &self.checkout {
             command.current_dir(&checkout.current).env("PWD", &checkout.current);
-            for name in GIT_VARIABLES.into_iter().chain(OUTPUT_VARIABLES) {
+            command.envs(checkout.variables.iter().cloned());
+            for name in GIT_VARIABLES {
                 command.env_remove(name);
             }
         }
         command
-    }
-
-    /// Go prints only `PASS` if its pattern matches no benchmark.
-    fn asks_for_go_benchmarks(&self) -> bool {
-        let has = |text: &str| self.command.contains(text);
-        has("-test.bench") || (has("go test ") && has(" -bench"))
     }
 
     fn what(&self) -> String {

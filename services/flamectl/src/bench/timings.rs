@@ -88,11 +88,12 @@ impl Timings {
             benchmarks: paired.iter().map(|names| Row::new(*names, RISK / paired.len() as f64)).collect(),
             unpaired: [unpaired(0, &before), unpaired(1, &after)],
         };
-        timings.add(&first);
+        timings.add(&first)?;
         Ok(timings)
     }
 
-    pub(super) fn add(&mut self, runs: &[Run; 2]) {
+    /// Fails if a benchmark of the first runs is missing.
+    pub(super) fn add(&mut self, runs: &[Run; 2]) -> Result<(), Failure> {
         let [before, after] = runs;
         self.runs += 1;
         self.wall.pairs.add(nanos(before.wall), nanos(after.wall));
@@ -100,11 +101,14 @@ impl Timings {
         let [before, after]: [HashMap<&str, &Benchmark>; 2] =
             runs.each_ref().map(|run| run.benchmarks.iter().map(|it| (&*it.name, it)).collect());
         for row in &mut self.benchmarks {
-            if let Some((before, after)) = before.get(&*row.names[0]).zip(after.get(&*row.names[1])) {
-                row.pairs.add(before.nanos, after.nanos);
-                row.bytes = before.bytes.zip(after.bytes).map(<[f64; 2]>::from);
-            }
+            let Some((before, after)) = before.get(&*row.names[0]).zip(after.get(&*row.names[1])) else {
+                let message = format!("{} had a result in the first run, but none in run {}", row.name(), self.runs);
+                return Err(Failure::nothing(message));
+            };
+            row.pairs.add(before.nanos, after.nanos);
+            row.bytes = before.bytes.zip(after.bytes).map(<[f64; 2]>::from);
         }
+        Ok(())
     }
 
     /// Returns the rows on which conditions are tested.

@@ -10,6 +10,7 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 use std::{fs, io};
 
+use super::cargo;
 use super::runner::{Runner, Timeout, remove_folder};
 use crate::failure::{Exit, Failure};
 
@@ -27,6 +28,8 @@ pub(super) struct Checkout {
     pub(super) current: PathBuf,
     /// The root of the user's working tree.
     pub(super) original: PathBuf,
+    /// They keep the output of its builds apart from that of the other side.
+    pub(super) variables: Vec<(&'static str, PathBuf)>,
 }
 
 /// Dropping it removes the worktrees, and git's records of them.
@@ -53,7 +56,7 @@ impl<'a> Worktrees<'a> {
         let checkout = |side: &str, name: String| {
             // Paths of equal length give both sides the same layout of memory. Some builds use the name of their folder.
             let root = runner.folder().join(side).join(original.file_name().unwrap_or("root".as_ref()));
-            Checkout { name, current: root.join(&current), root, original: original.clone() }
+            Checkout { name, current: root.join(&current), root, original: original.clone(), variables: Vec::new() }
         };
         let before = checkout("old", format!("{revision} ({commit:.8})"));
         let after = checkout("new", "the working tree".to_owned());
@@ -64,7 +67,11 @@ impl<'a> Worktrees<'a> {
         if let Some(lacking) = [&before, &after].into_iter().find(|it| !it.current.is_dir()) {
             return Err(Failure::usage(format!("git has no folder {} in {}", current.display(), lacking.name)));
         }
-        worktrees.checkouts = vec![before, after];
+        let manifests = files(&original, &["Cargo.toml", "*/Cargo.toml"])?;
+        for checkout in [before, after] {
+            let variables = cargo::variables(runner, &checkout, &manifests, timeout);
+            worktrees.checkouts.push(Checkout { variables, ..checkout });
+        }
         Ok(worktrees)
     }
 
@@ -88,11 +95,7 @@ impl<'a> Worktrees<'a> {
             self.add(repository, &head, folder, "--no-checkout")?;
             ask(folder, &["read-tree", "HEAD"])?;
         }
-        let list = ask(repository, &["ls-files", "-z", "--cached", "--others", "--exclude-standard"])?;
-        let mut paths = Vec::from_iter(list.split(|byte| *byte == 0).filter(|path| !path.is_empty()));
-        // A file with a conflict is listed several times.
-        paths.dedup();
-        for path in paths.into_iter().map(OsStr::from_bytes) {
+        for path in &files(repository, &[])? {
             self.runner.interrupt.check()?;
             let from = repository.join(path);
             let to = folder.join(path);
@@ -147,6 +150,16 @@ fn ask(folder: &Path, arguments: &[&str]) -> Result<Vec<u8>, Failure> {
     let failed = |why: &str| Failure::new(Exit::Command, format!("`git {}` has failed: {}", arguments[0], why.trim()));
     let output = git(folder).args(arguments).output().map_err(|error| failed(&error.to_string()))?;
     if output.status.success() { Ok(output.stdout) } else { Err(failed(&String::from_utf8_lossy(&output.stderr))) }
+}
+
+/// Returns the files that git does not ignore. Without patterns, these are all.
+fn files(repository: &Path, patterns: &[&str]) -> Result<Vec<PathBuf>, Failure> {
+    let list =
+        ask(repository, &[&["ls-files", "-z", "--cached", "--others", "--exclude-standard"], patterns].concat())?;
+    let mut paths = Vec::from_iter(list.split(|byte| *byte == 0).filter(|path| !path.is_empty()));
+    // A file with a conflict is listed several times.
+    paths.dedup();
+    Ok(paths.into_iter().map(|path| OsStr::from_bytes(path).into()).collect())
 }
 
 fn commit_of(repository: &Path, revision: &str) -> Option<String> {
