@@ -204,6 +204,8 @@ fn measure(args: &Bench, gate: &Gate<'_>, needs_profiles: bool, interrupt: &Inte
     let timings = repeat(args, gate, &sides, &runner, &bar)?;
     let mut profiles = None;
     if needs_profiles || (timings.has_changed() && !args.profile_time.is_zero()) {
+        let result = report::before_profiles(&timings, &gate.verdicts(&timings, None));
+        bar.suspend(|| note!("flamectl: {result}"));
         profiles = Some(profiles::record(&runner, &sides, &timings, args.profile_time, &bar));
     }
     drop(worktrees);

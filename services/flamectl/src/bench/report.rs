@@ -12,7 +12,7 @@ use super::interval::Interval;
 use super::timings::{RISK, Row, Timings};
 use crate::columns::{Lines, plain};
 use crate::diff::markdown::{cell, code, write_verdicts};
-use crate::diff::verdict::{self, Verdict};
+use crate::diff::verdict::{self, Outcome, Verdict};
 use crate::diff::{self, SameWork};
 use crate::failure::Failure;
 use crate::output::Output;
@@ -241,4 +241,18 @@ pub(super) fn progress(timings: &Timings) -> String {
     let highest = timings.deciding().iter().max_by(|a, b| a.pairs.change().total_cmp(&b.pairs.change()));
     let words = highest.map(|row| format!(": {} {}", plain(&row.name()), change_words(row)));
     runs(timings.runs) + &words.unwrap_or_default()
+}
+
+/// Returns the result of the timed runs in one line. The profiles can take longer than these runs, and do not change it.
+pub(super) fn before_profiles(timings: &Timings, verdicts: &[Verdict]) -> String {
+    let mut line = progress(timings);
+    for verdict in verdicts {
+        let outcome = match verdict.outcome {
+            Outcome::Holds => "fails",
+            Outcome::Passes => "passes",
+            Outcome::Undecided(_) => "is undecided",
+        };
+        line += &format!("; '{}' {outcome}", verdict.condition);
+    }
+    line + ". Profiling further runs for the cause"
 }
