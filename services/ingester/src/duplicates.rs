@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use flamestore_contract::{Lookup, Presence};
-use flamestore_engine::Engine;
+use flamestore_engine::{Engine, OtherIngesters};
 use flamestore_model::{Fault, ProfileId, RETRY_WINDOW};
 use flamestore_remote::no_member;
 use flamestore_ring::{Member, Role};
@@ -18,7 +18,7 @@ use flamestore_server::Context;
 use futures::future::join_all;
 
 use crate::config;
-use crate::lookups::Lookups;
+use crate::lookups::{Lookups, Tick};
 use crate::metrics::WalMetrics;
 
 const INTERVAL: Duration = Duration::from_secs(5);
@@ -72,7 +72,7 @@ impl<'a> Duplicates<'a> {
     async fn compare_with_members(&mut self) {
         let others = self.lookups.ingesters();
         let clock = &self.context.clock;
-        let started = self.lookups.now();
+        let stored_until = self.settled_time().await;
         // A retry can be stored between the lookup of a takeover and the commit of its block.
         let taken_over = self.engine.take_ids_of_takeovers();
         self.compare_with_own(&taken_over).await;
@@ -90,8 +90,10 @@ impl<'a> Duplicates<'a> {
                     self.batches[at].waiting.remove(&member.id);
                 }
             }
-            if self.batches.iter().all(|batch| !batch.waiting.contains(&member.id)) {
-                self.lookups.compared(member, started);
+            if let Some(stored_until) = stored_until
+                && self.batches.iter().all(|batch| !batch.waiting.contains(&member.id))
+            {
+                self.lookups.compared(member, stored_until);
             }
         }
         self.batches.retain(|batch| {
@@ -102,6 +104,15 @@ impl<'a> Duplicates<'a> {
         while let Some(oldest) = self.batches.pop_front_if(|_| ids > config::max_recent_ids(self.context)) {
             ids -= oldest.lookup.ids.len();
         }
+    }
+
+    /// If an ingester is unasked, returns a time until which all pushes have ended, so that the engine lists their ids.
+    async fn settled_time(&self) -> Option<Tick> {
+        if self.lookups.unasked().is_empty() {
+            return None;
+        }
+        let now = self.lookups.now();
+        tokio::time::timeout(INTERVAL, self.engine.until_running_pushes_end()).await.ok().map(|()| now)
     }
 
     /// Returns, by the index of each batch that an ingester has answered, its copies and whether the answer is final.

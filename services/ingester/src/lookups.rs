@@ -16,7 +16,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use flamestore_contract::{Health, Lookup, Presence};
 use flamestore_engine::OtherIngesters;
-use flamestore_model::ProfileId;
+use flamestore_model::{FaultId, ProfileId};
 use flamestore_objstore::Bucket;
 use flamestore_ring::{Member, Role};
 use flamestore_server::Context;
@@ -27,7 +27,8 @@ use tokio::sync::{Notify, watch};
 
 use crate::config;
 use absent::AbsentIds;
-use state::{Call, LookupState, Tick};
+pub(crate) use state::Tick;
+use state::{Call, LookupState};
 
 const PROBE_INTERVAL: Duration = Duration::from_millis(500);
 /// A replay waits this long for a retry that another ingester is storing. Afterwards, a merge removes the second copy.
@@ -136,7 +137,7 @@ impl Lookups {
     async fn ask(&self, member: &Member, lookup: &Lookup) -> Option<Vec<Presence>> {
         let found = self.context.peers.of(member).lookup(lookup).await;
         if let Err(fault) = &found
-            && self.state.lock().failed(member)
+            && self.state.lock().failed(member, fault.id == FaultId::Starting)
         {
             tracing::info!(ingester = member.id, %fault, "an ingester cannot be asked about retries");
             self.absent.invalidate();

@@ -132,7 +132,12 @@ impl IndexWriter {
         let from_nanos = {
             let _no_push_runs = registration.pushes.write().await;
             let usual = self.context.clock.now_nanos().saturating_sub(USUAL_AGE_MS * 1_000_000);
-            let from_nanos = self.engine.oldest_in_memory(tenant).await?.unwrap_or(usual).min(usual).min(wanted_nanos);
+            let mut from_nanos =
+                self.engine.oldest_in_memory(tenant).await?.unwrap_or(usual).min(usual).min(wanted_nanos);
+            // Queries for the time of flushed copies must still ask this ingester, to get its marks.
+            if !self.engine.marks_of_duplicates().is_complete() {
+                from_nanos = from_nanos.min(registration.from_nanos.load(Ordering::Acquire));
+            }
             registration.from_nanos.fetch_max(from_nanos, Ordering::AcqRel);
             from_nanos
         };

@@ -133,13 +133,17 @@ impl Snapshots {
 }
 
 impl Newest {
+    pub(crate) fn has_predecessor(&self) -> bool {
+        self.previous.is_some()
+    }
+
     pub(crate) fn keep(mut self) {
         self.is_stored = true;
         let number = self.counted.number;
         let mut known = self.snapshots.0.lock();
-        // The refusal of an earlier file may have taken this one back.
-        let later = known.get(&self.key).filter(|last| last.number > number);
-        let mut newest = later.unwrap_or(&self.counted).clone();
+        // The series may have been forgotten, or the refusal of an earlier file may have taken this one back.
+        let Some(last) = known.get(&self.key) else { return };
+        let mut newest = if last.number > number { last } else { &self.counted }.clone();
         newest.stored_number = newest.stored_number.max(number);
         known.insert(self.key.clone(), newest);
     }
@@ -216,7 +220,9 @@ mod tests {
         subtract(&snapshots, 1000).1.unwrap().keep();
         snapshots.forget_series_of(&[ProfileId::of_content(SERIES + 1, 1)]);
         assert_eq!(subtract(&snapshots, 1100).0, 100);
+        let waiting = subtract(&snapshots, 1200).1.unwrap();
         snapshots.forget_series_of(&[ProfileId::of_content(SERIES, 1)]);
+        waiting.keep();
         assert_eq!(subtract(&snapshots, 1300).0, 1300);
     }
 

@@ -79,7 +79,10 @@ impl UploadStore {
         let mut of_parts = stored.into_iter();
         for (at, parts, newest, _reservation) in accepted {
             let Some(stored) = of_parts.by_ref().take(parts).reduce(together) else { continue };
-            if let (Ok(_), Some(newest)) = (&stored, newest) {
+            // A file that is sent again can be older than the last stored one, so it starts no sequence.
+            if let (Ok(pushed), Some(newest)) = (&stored, newest)
+                && (newest.has_predecessor() || !matches!(pushed, Pushed::Duplicate))
+            {
                 newest.keep();
             }
             match stored {

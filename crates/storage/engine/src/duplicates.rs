@@ -31,7 +31,7 @@ const MAX_ASKING: Duration = Duration::from_secs(15);
 pub(crate) struct ProfileIds {
     pub(crate) stored: RecentIds,
     /// Ids of running pushes, each with whether other ingesters see it.
-    claimed: HashMap<ProfileId, bool>,
+    pub(crate) claimed: HashMap<ProfileId, bool>,
     /// Ids of flushed profiles that are not saved in the bucket yet.
     pub(crate) unsaved: Vec<ProfileId>,
     /// Ids that a retry gets again, until they are taken to be compared with other ingesters.

@@ -30,6 +30,7 @@ use crate::store::{MaxSeries, Store};
 
 /// Interval at which the age of the heads is checked.
 const TICK: Duration = Duration::from_secs(1);
+const PUSH_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The configuration and dependencies of an [`Engine`].
 #[derive(Clone)]
@@ -238,6 +239,25 @@ impl Engine {
     /// Marks the answers of an ingester of a cluster while another ingester has copies of some of its profiles.
     pub fn set_has_duplicates(&self, has_duplicates: bool) {
         self.has_duplicates.store(has_duplicates, Ordering::Relaxed);
+    }
+
+    /// The marks of this ingester's answers for profiles that another one may have too.
+    pub fn marks_of_duplicates(&self) -> Completeness {
+        // A second copy is found before its ingester stops being unasked, so the order matters.
+        let mut marks: Completeness = self.recovery.others.unasked().into_iter().map(Missing::Unasked).collect();
+        marks.add_if(self.has_duplicates.load(Ordering::Relaxed), Missing::Deduplication);
+        marks
+    }
+
+    /// Waits for the end of the pushes that are running now.
+    pub async fn until_running_pushes_end(&self) {
+        let Some(store) = self.store() else { return };
+        let running = Vec::from_iter(store.ids.lock().claimed.keys().copied());
+        for id in running {
+            while store.ids.lock().claimed.contains_key(&id) {
+                tokio::time::sleep(PUSH_POLL_INTERVAL).await;
+            }
+        }
     }
 
     /// Returns whether the index of a tenant listed this store as a writer at its start.

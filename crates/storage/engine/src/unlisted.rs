@@ -4,12 +4,11 @@
 
 use std::collections::HashSet;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 use flamestore_block::{Block, Meta};
 use flamestore_contract::{AnswerSender, Query, Unlisted};
 use flamestore_index::{Snapshot as Listed, part_of};
-use flamestore_model::{Completeness, Fault, FaultId, Missing, TenantId};
+use flamestore_model::{Fault, FaultId, TenantId};
 use flamestore_scan::{Heads, ReadSnapshot};
 use flamestore_tasks::blocking;
 
@@ -43,10 +42,7 @@ impl Engine {
     ) -> Result<(), Fault> {
         let store = self.started()?;
         let snapshot = store.unlisted(tenant, unlisted)?;
-        // A second copy is first unasked, then stored, and found before it stops being unasked. So the order of these reads matters.
-        let mut missing: Completeness = store.others.unasked().into_iter().map(Missing::Unasked).collect();
-        missing.add_if(self.has_duplicates.load(Ordering::Relaxed), Missing::Deduplication);
-        store.read_lacking(tenant, snapshot, &missing, queries, out).await
+        store.read_lacking(tenant, snapshot, &self.marks_of_duplicates(), queries, out).await
     }
 
     /// Removes blocks from the list that this store has not flushed itself. Must be called after [`Engine::start`] and

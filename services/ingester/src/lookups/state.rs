@@ -36,6 +36,8 @@ pub(super) struct LookupState {
 struct Ingester {
     member: Arc<Member>,
     is_reachable: bool,
+    /// It replays its log, and so compares its ids by itself. That ends when it asks about a new profile.
+    is_starting: bool,
     /// The last time at which it became reachable again.
     returned_at: Tick,
     /// The last time at which a profile was stored without its response, until it has compared that id.
@@ -58,6 +60,7 @@ impl LookupState {
             let known = self.ingesters.iter().find(|known| process(&known.member) == process(&member));
             Ingester {
                 is_reachable: known.is_none_or(|known| known.is_reachable),
+                is_starting: known.is_some_and(|known| known.is_starting),
                 returned_at: known.map_or(0, |known| known.returned_at),
                 unasked_at: known.and_then(|known| known.unasked_at),
                 member: member.into(),
@@ -112,7 +115,7 @@ impl LookupState {
     /// Notes the ingesters that may have the series of new profiles, and were unreachable at some time since `started`.
     pub(super) fn note_unasked(&mut self, ids: &[ProfileId], started: Tick) {
         self.tick += 1;
-        let was_unreachable = |ingester: &Ingester| !ingester.is_reachable || ingester.returned_at > started;
+        let was_unreachable = |it: &Ingester| !it.is_starting && (!it.is_reachable || it.returned_at > started);
         for (index, ingester) in self.ingesters.iter_mut().enumerate().filter(|(_, it)| was_unreachable(it)) {
             let may_have = |series: u32| {
                 self.sharers.get(&series).is_none_or(|sharers| sharers.iter().any(|(sharer, _)| *sharer == index))
@@ -142,6 +145,7 @@ impl LookupState {
     pub(super) fn asked(&mut self, Lookup { ids, writer, in_doubt }: &Lookup) {
         self.tick += 1;
         if let Some(index) = self.index_of(writer) {
+            self.ingesters[index].is_starting &= *in_doubt;
             for series in ids.iter().filter_map(|id| id.series()) {
                 let Some(sharers) = self.sharers.get_mut(&series) else { continue };
                 sharers.retain(|(sharer, _)| *sharer != index);
@@ -181,8 +185,10 @@ impl LookupState {
     }
 
     /// Returns whether the ingester counted as reachable before.
-    pub(super) fn failed(&mut self, member: &Member) -> bool {
-        self.index_of(&member.id).is_some_and(|index| std::mem::take(&mut self.ingesters[index].is_reachable))
+    pub(super) fn failed(&mut self, member: &Member, is_starting: bool) -> bool {
+        let Some(index) = self.index_of(&member.id) else { return false };
+        self.ingesters[index].is_starting = is_starting;
+        std::mem::take(&mut self.ingesters[index].is_reachable)
     }
 
     pub(super) fn responded(&mut self, member: &Member) {
@@ -261,13 +267,24 @@ mod tests {
         let (started, _) = state.plan(&[id(1)]);
         state.answered(&member("a"), id(1), Presence::Absent, started);
         for name in ["a", "b"] {
-            state.failed(&member(name));
+            state.failed(&member(name), false);
         }
         state.note_unasked(&[id(2)], started);
         state.compared(&member("b"), started);
         assert_eq!(state.unasked().iter().map(|member| &member.id).collect::<Vec<_>>(), ["b"]);
         state.compared(&member("b"), state.now());
         assert!(state.unasked().is_empty());
+    }
+
+    #[test]
+    fn a_starting_ingester_is_not_unasked_until_it_gets_new_profiles() {
+        let mut state = state();
+        state.failed(&member("a"), true);
+        state.note_unasked(&[id(1)], state.now());
+        assert!(state.unasked().is_empty());
+        state.asked(&lookup("a", 2, false));
+        state.note_unasked(&[id(2)], state.now());
+        assert_eq!(state.unasked().len(), 1);
     }
 
     #[test]
