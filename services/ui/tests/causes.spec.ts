@@ -274,7 +274,7 @@ test('the tab Compare opens on the last deploy, else on the last two runs, else 
 test('a baseline with seconds of data gives no verdict', async ({ page, server }) => {
   await send(server, every(10, T0 - 10, 10 * MINUTE, 'thin.cpu', 'main;work 1000'));
   await page.goto(address('diff', T0, 10 * MINUTE, { query: query('thin') }));
-  await expect(page.locator('.verdict')).toContainText('Undecided: one side has less than a minute of profiles.');
+  await expect(page.locator('.verdict')).toContainText('Doubt: one side has less than a minute of profiles.');
   await expect(page.locator('.verdict h2')).toHaveClass('quiet');
 });
 

@@ -7,7 +7,6 @@ use flamestore_model::measure::{Column, gaps, instances};
 use flamestore_model::short_types::UncountedServices;
 use flamestore_model::time::HOUR_MS;
 use flamestore_model::{Fault, Matcher, MillisRange};
-use flamestore_report::gate::Doubt;
 use flamestore_report::{Conclusion, CostChange, Report, Row, RowKind, SideSummary, SumLine};
 use flamestore_verdict::complete;
 use flamestore_verdict::gate::Gate;
@@ -184,7 +183,7 @@ fn result(report: &Report) -> Vec<String> {
     let mut notes = Vec::from_iter(answer.traffic.iter().map(|line| line.words(names::quoted) + "."));
     let figures = answer.lead.iter().chain(&answer.second).map(|figure| format!("; {}", figure.text));
     notes.push(format!("Verdict: {}{}.", answer.conclusion, String::from_iter(figures)));
-    notes.extend(report.doubts.iter().map(Doubt::words));
+    notes.extend(answer.doubts.iter().cloned());
     notes
 }
 

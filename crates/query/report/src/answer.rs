@@ -28,6 +28,9 @@ pub struct Answer {
     /// `requests` in words.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub traffic: Vec<TrafficLine>,
+    /// The `doubts` of the report in words. A condition can hold in spite of one.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub doubts: Vec<String>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub caveats: Vec<Caveat>,
     pub kinds: KindWords,

@@ -102,10 +102,6 @@ impl Doubt {
         self
     }
 
-    pub fn words(&self) -> String {
-        format!("Undecided: {}. {}.", self.reason, self.remedy)
-    }
-
     /// Appends the reason to the text of a result.
     pub fn qualify(&self, text: &str) -> String {
         format!("{text}, but {}", self.reason)

@@ -54,6 +54,7 @@ pub(crate) fn of(report: &Report, sides: Sides) -> Answer {
         headline,
         rest: rest::of(report, are_runs),
         traffic: traffic(report),
+        doubts: report.doubts.iter().map(|doubt| format!("Doubt: {}. {}.", doubt.reason, doubt.remedy)).collect(),
         caveats: caveats::of(report, sides),
         kinds: kind_words(report),
         are_runs,

@@ -69,8 +69,8 @@ interface Props {
 }
 
 export function Verdict({ comparison, growthLink, findings }: Props) {
-  const { type, left, right, answer, doubts = [] } = comparison;
-  const { lead, second, traffic, caveats = [] } = answer;
+  const { type, left, right, answer } = comparison;
+  const { lead, second, traffic, doubts = [], caveats = [] } = answer;
   if (!lead) return null;
   const parts = formatParts(comparison);
   // The total of one instance would repeat its cost.
@@ -101,9 +101,9 @@ export function Verdict({ comparison, growthLink, findings }: Props) {
         </a>
       )}
       <Marks of={[left, right]} />
-      {doubts.map(({ id, reason, remedy }) => (
-        <span key={id} class="incomplete">
-          Undecided: {reason}. {remedy}.
+      {doubts.map((doubt) => (
+        <span key={doubt} class="incomplete">
+          {doubt}
         </span>
       ))}
       {caveats.map((caveat) => (
