@@ -91,6 +91,14 @@ fn a_scale_up_after_a_rollout_counts() {
 }
 
 #[test]
+fn a_peak_beside_a_stuck_pod_is_no_rollout() {
+    // Version 2 has two pods, and six in five of twenty minutes: 3 pods. The last pod of version 1 ends at that peak.
+    let stuck = 0..22;
+    let shop = Shop::with_pods(&[stuck], &[10..30, 10..30, 20..25, 20..25, 20..25, 20..25]);
+    assert_eq!(totals(&shop.compare_versions(0..10, 10..30)), "1.00 in 1.0 → 3.45 in 3.0: +245.0 %");
+}
+
+#[test]
 fn a_canary_keeps_all_its_minutes() {
     let shop = Shop::with_pods(&[0..28, 0..28, 0..14], &[14..28, 21..28]);
     assert_eq!(totals(&shop.compare_versions(0..28, 0..28)).rsplit(" in ").next(), Some("1.5: none"));

@@ -2,7 +2,7 @@
 
 use flamestore_compare::Sides;
 use flamestore_contract::Query;
-use flamestore_flamegraph::quantity::{QuantityOptions, QuantitySeries, Summary};
+use flamestore_flamegraph::quantity::{QuantityOptions, QuantitySeries};
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, Matcher, Selector, TimeRange};
 use flamestore_verdict::comparison::rollout::{Total, may_have_rollout, total_outside};
@@ -43,7 +43,7 @@ impl Session {
         wanted: &CheckedSelect,
         service: &str,
         range: TimeRange,
-    ) -> Result<Vec<Summary>, Fault> {
+    ) -> Result<Vec<QuantitySeries>, Fault> {
         let (of_versions, matchers): (Vec<Matcher>, Vec<Matcher>) =
             wanted.selector.matchers.iter().cloned().partition(|one| self.limits.version_labels.contains(&one.name));
         if of_versions.is_empty() {
@@ -53,11 +53,11 @@ impl Session {
         let mut group_by = Vec::from_iter(of_versions.iter().map(|matcher| matcher.name.clone()));
         group_by.sort();
         group_by.dedup();
-        let options = QuantityOptions { group_by, ..QuantityOptions::default() };
+        let options = QuantityOptions { step_ms: Some(step_ms(range)), group_by, ..QuantityOptions::default() };
         let query = quantity_query(&CheckedSelect { selector, ..wanted.clone() }, range, Some(range), options);
-        let versions = finished(self.read(Query::Quantities(query)).await?).await?.groups;
-        let others = versions.iter().filter(|version| !of_versions.iter().all(|matcher| holds(matcher, version)));
-        Ok(others.map(|version| version.summary).collect())
+        let mut versions = finished(self.read(Query::Quantities(query)).await?).await?.groups;
+        versions.retain(|version| !of_versions.iter().all(|matcher| holds(matcher, version)));
+        Ok(versions)
     }
 }
 

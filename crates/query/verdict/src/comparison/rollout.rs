@@ -8,10 +8,11 @@
 //! pods of new              1  2  3  3  3    measured in minutes 6 to 8, and not as 2.4 pods
 //! ```
 //!
-//! Only another version makes a rollout. A version that is scaled up or down while it runs alone keeps all its minutes.
-//!
 //! - A *predecessor* ran when the side began, and has ended. The side counts once it has as many instances as around that end.
 //! - A *successor* began later, and ran when the side ended. The side counts while it has as many instances as around that start.
+//!
+//! Steps are left out only if that other version had the pods that they lack. So a version that is scaled up or down keeps all its
+//! minutes, also beside a lasting canary or a stuck pod of an old version.
 
 use flamestore_flamegraph::quantity::{QuantityPoint, QuantitySeries, Summary};
 use flamestore_model::time::MINUTE_MS;
@@ -22,6 +23,13 @@ const MAX_REPLACEMENT_MS: i64 = 2 * MINUTE_MS;
 const MAX_PROFILE_MS: i64 = MINUTE_MS;
 /// A step is whole if it has this part of the instances. One in which the last of three pods starts halfway is not.
 const MIN_WHOLE: f64 = 0.99;
+/// The other version must have this part of the side's instances at some time. One pod beside four is a canary.
+const MIN_PART_OF_INSTANCES: f64 = 0.5;
+/// The other version must have this part of the pods that the side lacks. One stuck pod does not stand for four. The part is
+/// below 1, because no version has a pod while it starts.
+const MIN_PART_OF_LACKING: f64 = 0.5;
+/// If less time remains, such as the few seconds between two rollouts, it cannot stand for the side.
+const MIN_WHOLE_SECONDS: f64 = 60.0;
 
 /// The means of all instances together.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -38,32 +46,55 @@ pub fn may_have_rollout(steps: &[QuantityPoint]) -> bool {
 }
 
 /// Returns the total of a side without the steps of its rollouts, or `None` if it has no such steps. `other_versions` are those of
-/// the same service in the range of the side.
-pub fn total_outside(side: &QuantitySeries, step_ms: i64, other_versions: &[Summary]) -> Option<Total> {
-    let own = &side.summary;
-    let predecessors = other_versions.iter().filter(|other| is_predecessor(other, own));
-    let successors = other_versions.iter().filter(|other| is_successor(other, own));
-    let predecessor_end_ms = predecessors.map(|other| other.last_ms).max();
-    let successor_start_ms = successors.map(|other| other.first_ms).min();
-    if predecessor_end_ms.is_none() && successor_start_ms.is_none() {
-        return None;
-    }
-
+/// the same service, in the same steps.
+pub fn total_outside(side: &QuantitySeries, step_ms: i64, other_versions: &[QuantitySeries]) -> Option<Total> {
     let steps = side.points.as_slice();
-    let mut first = 0;
-    if let Some(end_ms) = predecessor_end_ms {
-        let whole = instances_around(steps, step_ms, end_ms);
-        first = steps.iter().position(|step| is_whole(step, whole))?;
-    }
-    // Without a successor, the last steps can lack the pods whose newest profile has not arrived. A young version would feel that.
-    let whole = instances_around(steps, step_ms, successor_start_ms.unwrap_or(own.last_ms));
-    let last = steps.iter().rposition(|step| is_whole(step, whole))?;
+    let first = other_versions.iter().filter_map(|other| first_whole_step(side, other, step_ms)).max();
+    let last = other_versions.iter().filter_map(|other| last_whole_step(side, other, step_ms)).min();
+    let whole_steps = match (first, last) {
+        (None, None) => return None,
+        (_, Some(last)) => steps.get(first.unwrap_or(0)..=last)?,
+        (Some(first), None) => steps.get(first..=last_complete_step(side, step_ms)?)?,
+    };
+    let seconds: f64 = whole_steps.iter().map(|step| step.seconds).sum();
+    let amount: f64 = whole_steps.iter().map(|step| step.value * step.seconds).sum();
+    let total = Total { value: amount / seconds, instances: instance_seconds(whole_steps.iter()) / seconds };
+    (seconds >= MIN_WHOLE_SECONDS).then_some(total)
+}
 
-    let whole_steps = steps.get(first..=last)?;
-    if whole_steps.is_empty() || whole_steps.len() == steps.len() {
+/// Returns `None` unless the side has replaced the other version.
+fn first_whole_step(side: &QuantitySeries, other: &QuantitySeries, step_ms: i64) -> Option<usize> {
+    if !is_predecessor(&other.summary, &side.summary) {
         return None;
     }
-    Some(mean_of(whole_steps))
+    let whole = instances_around(&side.points, step_ms, other.summary.last_ms);
+    let first = side.points.iter().position(|step| is_whole(step, whole))?;
+    has_lacking_pods(other, &side.points[..first], whole).then_some(first)
+}
+
+/// Returns `None` unless the other version has replaced the side.
+fn last_whole_step(side: &QuantitySeries, other: &QuantitySeries, step_ms: i64) -> Option<usize> {
+    if !is_successor(&other.summary, &side.summary) {
+        return None;
+    }
+    let whole = instances_around(&side.points, step_ms, other.summary.first_ms);
+    let last = side.points.iter().rposition(|step| is_whole(step, whole))?;
+    has_lacking_pods(other, &side.points[last + 1..], whole).then_some(last)
+}
+
+/// The last steps can lack the pods whose newest profile has not arrived. That would lower the mean of a young version.
+fn last_complete_step(side: &QuantitySeries, step_ms: i64) -> Option<usize> {
+    let whole = instances_around(&side.points, step_ms, side.summary.last_ms);
+    side.points.iter().rposition(|step| is_whole(step, whole))
+}
+
+/// Returns whether another version had the pods that some steps lack of `whole`.
+fn has_lacking_pods(other: &QuantitySeries, steps: &[QuantityPoint], whole: f64) -> bool {
+    let (Some(first), Some(last)) = (steps.first(), steps.last()) else { return false };
+    let times_ms = first.time_ms - MAX_REPLACEMENT_MS..=last.time_ms + MAX_REPLACEMENT_MS;
+    let of_other = instance_seconds(other.points.iter().filter(|step| times_ms.contains(&step.time_ms)));
+    let lacking: f64 = steps.iter().map(|step| (whole - step.instances) * step.seconds).sum();
+    most_instances(other.points.iter()) >= MIN_PART_OF_INSTANCES * whole && of_other >= MIN_PART_OF_LACKING * lacking
 }
 
 fn is_predecessor(other: &Summary, side: &Summary) -> bool {
@@ -91,11 +122,8 @@ fn is_whole(step: &QuantityPoint, all_instances: f64) -> bool {
     step.instances >= MIN_WHOLE * all_instances
 }
 
-fn mean_of(steps: &[QuantityPoint]) -> Total {
-    let seconds: f64 = steps.iter().map(|step| step.seconds).sum();
-    let amount: f64 = steps.iter().map(|step| step.value * step.seconds).sum();
-    let instance_seconds: f64 = steps.iter().map(|step| step.instances * step.seconds).sum();
-    Total { value: amount / seconds, instances: instance_seconds / seconds }
+fn instance_seconds<'a>(steps: impl Iterator<Item = &'a QuantityPoint>) -> f64 {
+    steps.map(|step| step.instances * step.seconds).sum()
 }
 
 #[cfg(test)]
@@ -126,7 +154,7 @@ mod tests {
     }
 
     fn instances(side: &str, others: &[&str]) -> Option<f64> {
-        let others = Vec::from_iter(others.iter().map(|other| digits(other).summary));
+        let others = Vec::from_iter(others.iter().map(|other| digits(other)));
         total_outside(&digits(side), MINUTE_MS, &others).map(|total| total.instances)
     }
 
@@ -138,6 +166,7 @@ mod tests {
         assert_eq!(instances(" 1233333321", &["321", "         123"]), Some(3.0), "a version between two others");
         assert_eq!(instances(" 111112333", &["3333321"]), Some(3.0), "a canary that was promoted");
         assert_eq!(instances(" 12333", &["321", "111111"]), Some(3.0), "a third version that always runs");
+        assert_eq!(instances(" 123333333", &["321111"]), Some(3.0), "an old pod that ends late");
     }
 
     #[test]
@@ -149,9 +178,26 @@ mod tests {
     }
 
     #[test]
+    fn scaling_beside_a_canary_or_a_stuck_pod_is_no_rollout() {
+        assert_eq!(instances("2222288822222", &["      1111111"]), None, "a canary that starts at the peak");
+        assert_eq!(instances("3333344433333", &["      1111111"]), None, "the same with a low peak");
+        assert_eq!(instances("2222288822222", &["1111111"]), None, "an old pod that ends at the peak");
+        assert_eq!(instances("     22222222666666", &["331111111111111"]), None, "the same after its rollout");
+    }
+
+    #[test]
+    fn a_few_whole_seconds_do_not_stand_for_a_side() {
+        let mut side = digits("  12321");
+        let others = [digits("3321"), digits("     123")];
+        assert!(total_outside(&side, MINUTE_MS, &others).is_some());
+        side.points[2].seconds = 6.0;
+        assert_eq!(total_outside(&side, MINUTE_MS, &others), None);
+    }
+
+    #[test]
     fn a_rollout_that_has_not_ended_leaves_out_nothing() {
-        let old = digits("333221").summary;
-        let old = Summary { last_ms: old.last_ms - 30_000, ..old };
+        let mut old = digits("333221");
+        old.summary.last_ms -= 30_000;
         assert_eq!(total_outside(&digits("   112"), MINUTE_MS, &[old]), None);
         assert_eq!(instances("33322333", &["   11"]), None, "a canary that was rolled back");
     }
@@ -161,7 +207,7 @@ mod tests {
         let new = version(&[0.0, 1.0, 2.5, 3.0, 3.0, 2.8]);
         assert!(may_have_rollout(&new.points));
         assert!(!may_have_rollout(&digits("3323").points));
-        let total = total_outside(&new, MINUTE_MS, &[digits("321").summary]);
+        let total = total_outside(&new, MINUTE_MS, &[digits("321")]);
         assert_eq!(total, Some(Total { value: 30.0, instances: 3.0 }));
     }
 }
