@@ -287,7 +287,7 @@ fn the_profiles_name_the_function_and_the_line_in_the_working_tree() {
     let mut command = project.program(&built("flamectl"));
     command.args(["bench", "--against", "HEAD", &run, "--profile-time", "1ms", "-o", "json"]).args(GATE);
     let ran = Ran::of(command.output().unwrap());
-    ran.failed(1, "'regression>5%' fails. Profiling further runs");
+    ran.failed(1, "'regression>5%' fails: BenchmarkShop +300.0%");
     ran.failed(1, "at run.py:3");
     let answer: Value = serde_json::from_slice(&ran.out).unwrap();
     let cause = &answer["comparison"]["rows"][0];

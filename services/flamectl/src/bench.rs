@@ -35,7 +35,7 @@ use profiles::Profiles;
 use report::{Form, Results};
 use runner::{Interrupt, Runner};
 use side::Side;
-use timings::Timings;
+use timings::{Commands, Timings};
 use worktrees::Worktrees;
 
 const DEFAULT_MAX_TIME: Duration = Duration::from_secs(60);
@@ -228,7 +228,8 @@ fn repeat(
     let clock: &dyn Clock = runner.clock();
     let started = clock.monotonic_nanos();
     bar.set_message("timing");
-    let mut timings = Timings::new(side::in_turn(sides, 0, |side| side.time(runner))?)?;
+    let commands = if sides[0].command == sides[1].command { Commands::Equal } else { Commands::Different };
+    let mut timings = Timings::new(side::in_turn(sides, 0, |side| side.time(runner))?, commands)?;
     while !gate.is_certain(&timings) && (clock.since(started) < max_time || timings.runs < min_runs) {
         let spent = clock.since(started);
         let expected = max_time.max(spent * min_runs / timings.runs);

@@ -12,10 +12,28 @@ const HEADS: [&str; 3] = ["goarch: ", "# JMH version", PYTEST_HEAD];
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Benchmark {
     pub(crate) name: String,
+    /// Only Go has it. The name starts with it if another package has a namesake.
+    pub(crate) package: Option<String>,
     /// The time of one iteration.
     pub(crate) nanos: f64,
     /// The allocations of one iteration.
     pub(crate) bytes: Option<f64>,
+}
+
+impl Benchmark {
+    pub(crate) fn new(name: &str, nanos: f64) -> Benchmark {
+        Benchmark { name: name.to_owned(), package: None, nanos, bytes: None }
+    }
+
+    /// Whether both are one benchmark, even if only one of their runs had a namesake.
+    pub(crate) fn is_same(&self, other: &Benchmark) -> bool {
+        self.name == other.name || (self.package == other.package && self.short_name() == other.short_name())
+    }
+
+    fn short_name(&self) -> &str {
+        let short = self.package.as_ref().and_then(|package| self.name.strip_prefix(package)?.strip_prefix('.'));
+        short.unwrap_or(&self.name)
+    }
 }
 
 /// Returns the benchmarks in the standard output of a command, in their order. Repeated results are averaged.
@@ -36,7 +54,8 @@ pub(crate) fn is_started_by(command: &str) -> bool {
     let has = |text: &str| command.contains(text);
     let is_go = has("-test.bench") || (has("go test ") && has(" -bench"));
     let is_pytest = has("pytest") && has(" --benchmark-") && !has(" --benchmark-skip") && !has(" --benchmark-disable ");
-    let is_criterion = has("cargo bench") && !has(" --no-run");
+    let words = Vec::from_iter(command.split_whitespace().filter(|word| !word.starts_with(['+', '-'])));
+    let is_criterion = words.windows(2).any(|it| it[0].ends_with("cargo") && it[1] == "bench") && !has(" --no-run");
     is_go || is_pytest || is_criterion
 }
 
@@ -90,7 +109,9 @@ fn go(output: &str) -> Vec<Benchmark> {
         let value = |unit: &str| line.split('\t').skip(1).find_map(|it| it.strip_suffix(unit)?.trim().parse().ok());
         if let Some((name, nanos)) = name.zip(value(" ns/op")) {
             packages.entry(name).or_default().insert(package);
-            found.push((package, Benchmark { name: name.to_owned(), nanos, bytes: value(" B/op") }));
+            let benchmark =
+                Benchmark { package: Some(package.to_owned()), bytes: value(" B/op"), ..Benchmark::new(name, nanos) };
+            found.push((package, benchmark));
         }
     }
     for (package, benchmark) in &mut found {
@@ -123,7 +144,7 @@ fn jmh(output: &str) -> Vec<Benchmark> {
             _ => None,
         };
         let name = Vec::from_iter(words[..mode].iter().copied().filter(|word| *word != "N/A")).join("/");
-        found.extend(nanos.map(|nanos| Benchmark { name, nanos, bytes: None }));
+        found.extend(nanos.map(|nanos| Benchmark::new(&name, nanos)));
     }
     found
 }
@@ -151,7 +172,7 @@ fn pytest_row(row: &str, columns: usize, column: usize, unit_nanos: f64) -> Opti
     let (_, value) = values.clone().nth(columns - 1 - column)?;
     let (first, _) = values.nth(columns - 1)?;
     let nanos = value.replace(',', "").parse::<f64>().ok()? * unit_nanos;
-    Some(Benchmark { name: words[..first].join(" "), nanos, bytes: None })
+    Some(Benchmark::new(&words[..first].join(" "), nanos))
 }
 
 /// Reads `parse  time: [1.1 µs 1.2 µs 1.3 µs]`, where a long name has its own line, and `test parse ... bench: 1,200 ns/iter`.
@@ -160,7 +181,7 @@ fn criterion(output: &str) -> Vec<Benchmark> {
     let mut previous = "";
     for line in output.lines() {
         let result = criterion_line(line, previous).or_else(|| bencher_line(line));
-        found.extend(result.map(|(name, nanos)| Benchmark { name: name.trim().to_owned(), nanos, bytes: None }));
+        found.extend(result.map(|(name, nanos)| Benchmark::new(name.trim(), nanos)));
         previous = line;
     }
     found
@@ -251,8 +272,12 @@ mod tests {
 
     #[test]
     fn a_build_or_a_run_of_tests_asks_for_no_benchmarks() {
-        for command in ["go test -bench=.", "pytest --benchmark-only", "pytest --benchmark-disable-gc", "cargo bench x"]
-        {
+        for command in [
+            "go test -bench=.",
+            "pytest --benchmark-only",
+            "pytest --benchmark-disable-gc",
+            "cargo +nightly -q bench x",
+        ] {
             assert!(is_started_by(command), "{command}");
         }
         for command in ["go test", "pytest", "pytest --benchmark-disable", "cargo bench --no-run"] {

@@ -3,7 +3,6 @@
 //! A variable or a configuration file can name one folder for all builds. Cargo then takes both worktrees for the same project,
 //! and both sides would run one program.
 
-use std::env;
 use std::path::{Component, Path, PathBuf};
 use std::process::Command;
 
@@ -15,6 +14,8 @@ use super::worktrees::Checkout;
 const MANIFEST: &str = "Cargo.toml";
 const TARGET_VARIABLE: &str = "CARGO_TARGET_DIR";
 const BUILD_VARIABLE: &str = "CARGO_BUILD_BUILD_DIR";
+/// No command of a worktree inherits these.
+pub(super) const VARIABLES: [&str; 3] = [TARGET_VARIABLE, "CARGO_BUILD_TARGET_DIR", BUILD_VARIABLE];
 
 /// The fields of `cargo metadata`.
 #[derive(Deserialize)]
@@ -25,21 +26,17 @@ struct Folders {
     build_directory: Option<PathBuf>,
 }
 
-/// Returns the variables that replace each folder outside the worktree with Cargo's default. `manifests` are relative to its root.
+/// Returns the variables that replace each configured folder outside the worktree with Cargo's default.
+/// `manifests` are relative to its root.
 pub(super) fn variables(
     runner: &Runner<'_>,
     checkout: &Checkout,
     manifests: &[PathBuf],
     timeout: Timeout,
 ) -> Vec<(&'static str, PathBuf)> {
-    let folders = ask_cargo(runner, checkout, manifests, timeout).unwrap_or_else(|| Folders {
-        workspace_root: checkout.root.clone(),
-        target_directory: env::var_os(TARGET_VARIABLE).or(env::var_os("CARGO_BUILD_TARGET_DIR")).map(PathBuf::from),
-        build_directory: env::var_os(BUILD_VARIABLE).map(PathBuf::from),
-    });
+    let Some(folders) = ask_cargo(runner, checkout, manifests, timeout) else { return Vec::new() };
     let is_outside = |folder: &Path| {
-        !checkout.root.join(folder).starts_with(&checkout.root)
-            || folder.components().any(|part| part == Component::ParentDir)
+        !folder.starts_with(&checkout.root) || folder.components().any(|part| part == Component::ParentDir)
     };
     let workspace = if is_outside(&folders.workspace_root) { &checkout.root } else { &folders.workspace_root };
     let mut variables = Vec::new();
@@ -51,7 +48,7 @@ pub(super) fn variables(
     variables
 }
 
-/// Asks in the package of the current folder, or else in the topmost one. Returns `None` without a package, or without Cargo.
+/// Asks in the package of the current folder, or else in the topmost one. Returns `None` without a package or an answer.
 fn ask_cargo(runner: &Runner<'_>, checkout: &Checkout, manifests: &[PathBuf], timeout: Timeout) -> Option<Folders> {
     let mut parents = checkout.current.ancestors().take_while(|folder| folder.starts_with(&checkout.root));
     let folder = if parents.any(|folder| folder.join(MANIFEST).exists()) {
@@ -62,6 +59,15 @@ fn ask_cargo(runner: &Runner<'_>, checkout: &Checkout, manifests: &[PathBuf], ti
     };
     let mut command = Command::new("cargo");
     command.current_dir(folder).args(["metadata", "--no-deps", "--offline", "--format-version", "1"]);
-    let finished = runner.run(&mut command, "`cargo metadata`", timeout).ok()?;
-    serde_json::from_str(&finished.output).ok()
+    for name in VARIABLES {
+        command.env_remove(name);
+    }
+    let folders = match runner.run(&mut command, "`cargo metadata`", timeout) {
+        Ok(finished) => serde_json::from_str(&finished.output).map_err(|error| error.to_string()),
+        Err(failure) => Err(failure.message),
+    };
+    if let Err(why) = &folders {
+        note!("flamectl: warning: cannot check that {} has its own target folder of Cargo: {why}", checkout.name);
+    }
+    folders.ok()
 }

@@ -163,14 +163,14 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::bench::timings::Run;
     use crate::bench::timings::tests::run_of;
+    use crate::bench::timings::{Commands, Run};
 
     const UNDECIDED: Outcome = Outcome::Undecided(NOISE);
 
     /// Returns the outcome of ten pairs, and whether it is certain. `after` gets +1 and -1 in turn.
     fn judged(condition: &str, before: &Run, after: impl Fn(f64) -> Run) -> (Outcome, bool) {
-        let mut timings = Timings::new([before.clone(), after(1.0)]).unwrap();
+        let mut timings = Timings::new([before.clone(), after(1.0)], Commands::Equal).unwrap();
         for sign in [-1.0, 1.0].into_iter().cycle().take(9) {
             timings.add(&[before.clone(), after(sign)]).unwrap();
         }

@@ -236,23 +236,24 @@ pub(super) fn change_words(row: &Row) -> String {
     format!("{} ({interval})", signed(row.pairs.change()))
 }
 
-/// Returns the message of the progress bar, with the row that has grown most.
+/// Returns the message of the progress bar, with the row that has changed most.
 pub(super) fn progress(timings: &Timings) -> String {
-    let highest = timings.deciding().iter().max_by(|a, b| a.pairs.change().total_cmp(&b.pairs.change()));
-    let words = highest.map(|row| format!(": {} {}", plain(&row.name()), change_words(row)));
+    let size = |row: &Row| row.pairs.change().ln_1p().abs();
+    let largest = timings.deciding().iter().max_by(|a, b| size(a).total_cmp(&size(b)));
+    let words = largest.map(|row| format!(": {} {}", plain(&row.name()), change_words(row)));
     runs(timings.runs) + &words.unwrap_or_default()
 }
 
 /// Returns the result of the timed runs in one line. The profiles can take longer than these runs, and do not change it.
 pub(super) fn before_profiles(timings: &Timings, verdicts: &[Verdict]) -> String {
-    let mut line = progress(timings);
+    let mut line = if verdicts.is_empty() { progress(timings) } else { runs(timings.runs) };
     for verdict in verdicts {
         let outcome = match verdict.outcome {
             Outcome::Holds => "fails",
             Outcome::Passes => "passes",
             Outcome::Undecided(_) => "is undecided",
         };
-        line += &format!("; '{}' {outcome}", verdict.condition);
+        line += &format!("; '{}' {outcome}: {}", verdict.condition, plain(&verdict.says));
     }
     line + ". Profiling further runs for the cause"
 }

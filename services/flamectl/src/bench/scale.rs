@@ -81,6 +81,7 @@ mod tests {
     use flamestore_pprof::encode::PprofWriter;
 
     use super::*;
+    use crate::bench::timings::Commands;
     use crate::bench::timings::tests::run_of;
 
     /// Both sides have 1,000 in each stack, as after a fixed time. The first benchmark has become four times as slow.
@@ -94,7 +95,7 @@ mod tests {
         let profile = flamestore_pprof::decode(&out.finish(), 0).unwrap();
         let mut profiles = [profile.clone(), profile];
         let runs = [1.0, 4.0].map(|nanos| run_of(&[(benchmarks[0], nanos), (benchmarks[1], 1.0)]));
-        to_measured(&mut profiles, &Timings::new(runs).unwrap());
+        to_measured(&mut profiles, &Timings::new(runs, Commands::Equal).unwrap());
         profiles.map(|profile| profile.values)
     }
 

@@ -4,6 +4,7 @@ use std::ffi::OsStr;
 use std::process::Command;
 use std::time::Duration;
 
+use super::cargo;
 use super::runner::{Finished, KEPT_BYTES, Runner, Timeout, last_lines};
 use super::timings::Run;
 use super::worktrees::{Checkout, GIT_VARIABLES};
@@ -38,7 +39,9 @@ impl Side {
         let Finished { wall, cpu, output, .. } = self.run(runner, self.program(SHELL).args(["-c", &self.command]))?;
         let benchmarks = harness::read(&output);
         if benchmarks.is_empty() && (harness::has_run(&output) || harness::is_started_by(&self.command)) {
-            let message = format!("{} has printed no time of a benchmark{}", self.what(), last_lines(&output));
+            let remedy = "Check its filter. If it does fixed work with another harness, start it from a script";
+            let message =
+                format!("{} has printed no time of a benchmark. {remedy}{}", self.what(), last_lines(&output));
             return Err(Failure::nothing(message));
         }
         if !benchmarks.is_empty() && output.len() >= KEPT_BYTES {
@@ -57,10 +60,10 @@ impl Side {
         let mut command = Command::new(program);
         if let Some(checkout) = &self.checkout {
             command.current_dir(&checkout.current).env("PWD", &checkout.current);
-            command.envs(checkout.variables.iter().cloned());
-            for name in GIT_VARIABLES {
+            for name in GIT_VARIABLES.into_iter().chain(cargo::VARIABLES) {
                 command.env_remove(name);
             }
+            command.envs(checkout.variables.iter().cloned());
         }
         command
     }

@@ -22,10 +22,16 @@ pub(super) struct Run {
     pub(super) benchmarks: Vec<Benchmark>,
 }
 
+/// Two commands can each select one benchmark, in order to compare these. With one command, another name is another benchmark.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Commands {
+    Equal,
+    Different,
+}
+
 /// One time on both sides, in nanoseconds.
 #[derive(Debug, Clone)]
 pub(super) struct Row {
-    /// The sides have different names only if each has a single benchmark.
     pub(super) names: [String; 2],
     pub(super) pairs: Pairs,
     /// The allocations of an iteration in the last runs.
@@ -65,11 +71,11 @@ pub(super) struct Timings {
 }
 
 impl Timings {
-    pub(super) fn new(first: [Run; 2]) -> Result<Timings, Failure> {
+    pub(super) fn new(first: [Run; 2], commands: Commands) -> Result<Timings, Failure> {
         let [before, after] = first.each_ref().map(|run| Vec::from_iter(run.benchmarks.iter().map(|it| &*it.name)));
         let paired = match (&before[..], &after[..]) {
-            ([before], [after]) => vec![[*before, *after]],
-            _ => after.iter().filter(|name| before.contains(name)).map(|name| [*name; 2]).collect(),
+            ([before], [after]) if commands == Commands::Different => vec![[*before, *after]],
+            _ => common(&first),
         };
         // A harness runs for a fixed time, so the time of its command would hide every change.
         if paired.is_empty() && !(before.is_empty() && after.is_empty()) {
@@ -132,6 +138,17 @@ impl Timings {
     }
 }
 
+/// Returns the names of the benchmarks that both runs have.
+fn common([before, after]: &[Run; 2]) -> Vec<[&str; 2]> {
+    let mut names = Vec::new();
+    for after in &after.benchmarks {
+        if let Some(before) = before.benchmarks.iter().find(|before| before.is_same(after)) {
+            names.push([&*before.name, &*after.name]);
+        }
+    }
+    names
+}
+
 /// The kernel can report a CPU time of 0, which has no logarithm.
 fn nanos(time: Duration) -> f64 {
     time.max(Duration::from_micros(1)).as_secs_f64() * 1e9
@@ -142,14 +159,16 @@ pub(super) mod tests {
     use super::*;
 
     pub(in crate::bench) fn run_of(benchmarks: &[(&str, f64)]) -> Run {
-        let benchmark = |&(name, nanos): &(&str, f64)| Benchmark { name: name.to_owned(), nanos, bytes: None };
+        let benchmark = |&(name, nanos): &(&str, f64)| Benchmark::new(name, nanos);
         let second = Duration::from_secs(1);
         Run { wall: second, cpu: second, benchmarks: benchmarks.iter().map(benchmark).collect() }
     }
 
     #[test]
     fn benchmarks_are_paired_by_name_unless_each_side_has_one() {
-        let paired = |before: &[(&str, f64)], after: &[(&str, f64)]| Timings::new([run_of(before), run_of(after)]);
+        let paired = |before: &[(&str, f64)], after: &[(&str, f64)]| {
+            Timings::new([run_of(before), run_of(after)], Commands::Different)
+        };
         let timings = paired(&[("a", 1.0), ("b", 2.0)], &[("c", 9.0), ("b", 3.0)]).unwrap();
         assert_eq!(Vec::from_iter(timings.deciding().iter().map(Row::name)), ["b"]);
         assert!((timings.benchmarks[0].pairs.change() - 0.5).abs() < 1e-9);
@@ -157,5 +176,16 @@ pub(super) mod tests {
         assert_eq!(paired(&[("old", 1.0)], &[("new", 1.0)]).unwrap().deciding()[0].name(), "old → new");
         assert_eq!(paired(&[], &[]).unwrap().deciding()[0].name(), "wall time");
         assert!(paired(&[("a", 1.0)], &[]).is_err());
+        assert!(Timings::new([run_of(&[("old", 1.0)]), run_of(&[("new", 1.0)])], Commands::Equal).is_err());
+    }
+
+    #[test]
+    fn a_new_namesake_in_another_package_does_not_replace_a_benchmark() {
+        let of_package = |package: &str| format!("pkg: {package}\nBenchmarkTax\t1\t5 ns/op\n");
+        let outputs = [of_package("b"), of_package("a") + &of_package("b")];
+        let runs = outputs.map(|output| Run { benchmarks: crate::harness::read(&output), ..run_of(&[]) });
+        let timings = Timings::new(runs, Commands::Equal).unwrap();
+        assert_eq!(timings.benchmarks[0].name(), "BenchmarkTax → b.BenchmarkTax");
+        assert_eq!(timings.unpaired, [vec![], vec!["a.BenchmarkTax"]]);
     }
 }
