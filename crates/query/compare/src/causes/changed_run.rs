@@ -1,7 +1,17 @@
-//! The strategy for two runs whose totals clearly differ, if the usual search has not explained that.
+//! The strategy for two runs whose totals clearly differ, although the usual search has found no cause for that.
 //!
-//! The runs did the same work, or the work that their counts give. So the totals already prove a change, and the search only
-//! has to name its place. It tries one more round with less noise, and then the [dominant](super::dominant) functions.
+//! Two runs do the same work, or their counts give the ratio of their work. So a total that differs by more than the speed
+//! of a machine proves a change, and only its function is unknown. While most of that change has no cause, two steps follow:
+//!
+//! 1. One more round runs with half of the noise, because a short run has too few samples to prove the change of a share.
+//! 2. The [dominant](super::dominant) functions are compared with a constant, because the share of a function that is nearly
+//!    the whole run cannot change.
+//!
+//! ```text
+//!   step   function   before   after   all others
+//!   1      slow           30      75   140 become 182     18 % became 29 %: too little for the usual threshold
+//!   2      pack          113     354     8 become 11      93 % became 97 %, but `pack` has nearly all of the growth
+//! ```
 
 use flamestore_report::runs::MAX_MACHINE_CHANGE;
 
@@ -9,9 +19,8 @@ use super::dominant::Dominant;
 use super::round::Round;
 use super::search::Search;
 
-/// The factor on the noise of a function, if the totals show that something has changed. With 170 samples that become 257,
-/// a function that goes from 30 to 75 is the likely cause, although its share alone would not prove a change.
-const TOLERANCE_OF_KNOWN_CHANGE: f64 = 0.5;
+/// The factor on the noise of each key in step 1. With it, `slow` in the example above is a cause.
+const NOISE_FACTOR: f64 = 0.5;
 
 pub(super) struct ChangedRun<'s, 'a> {
     search: &'s mut Search<'a>,
@@ -23,33 +32,39 @@ impl<'s, 'a> ChangedRun<'s, 'a> {
     }
 
     pub(super) fn run(mut self) {
-        let input = self.search.input;
-        if !input.is_of_runs || input.noise.compares_amounts {
+        if !self.applies() {
             return;
         }
-        if self.lacks_cause() {
-            self.explain_likely_cause();
+        if self.is_mostly_unexplained() {
+            self.run_round_with_less_noise();
         }
-        // The share of a function that is nearly the whole run cannot change.
-        if self.lacks_cause() {
+        if self.is_mostly_unexplained() {
             Dominant::new(self.search).explain_dominant_functions();
         }
     }
 
-    /// Returns whether the totals differ by more than a machine causes, and the remaining stacks have most of that.
-    fn lacks_cause(&self) -> bool {
+    /// Returns whether the sides are runs whose totals differ by more than a machine causes. Levels and waiting are left out,
+    /// because the search has begun with their dominant functions.
+    fn applies(&self) -> bool {
         let input = self.search.input;
-        let unexplained = input.change_against_constant(self.search.all_remaining());
-        input.cost_change(input.whole()) >= MAX_MACHINE_CHANGE.ln_1p()
-            && unexplained / input.change_against_constant(input.whole()) > 0.5
+        let has_changed = input.cost_change(input.whole()) >= MAX_MACHINE_CHANGE.ln_1p();
+        input.is_of_runs && !input.noise.compares_amounts && has_changed
     }
 
-    /// Runs have no load, so in this round all requests together can be the cause too.
-    fn explain_likely_cause(&mut self) {
-        let round = Round::with_noise_factor(self.search, TOLERANCE_OF_KNOWN_CHANGE);
+    /// Returns whether the stacks without a cause have more than half of the change of the total.
+    fn is_mostly_unexplained(&self) -> bool {
+        let input = self.search.input;
+        let unexplained = input.change_against_constant(self.search.all_remaining());
+        unexplained / input.change_against_constant(input.whole()) > 0.5
+    }
+
+    /// Explains the best candidate, if there is one. Unlike a usual round, this one never takes a change of all requests for
+    /// load, because the work of the runs is known.
+    fn run_round_with_less_noise(&mut self) {
+        let round = Round::with_noise_factor(self.search, NOISE_FACTOR);
         let Some(best) = round.best() else { return };
-        let own = round.own_function_of(best, &self.search.input.members(best.key));
-        let choice = round.choose(own.unwrap_or(best));
+        let own_function = round.own_function_of(best, &self.search.input.members(best.key));
+        let choice = round.choose(own_function.unwrap_or(best));
         self.search.explain(choice);
     }
 }
