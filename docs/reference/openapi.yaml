@@ -282,8 +282,8 @@ paths:
         | `search` | only functions whose name contains this text or matches it as a regular expression, ignoring case |
         | `functions` | only functions with these exact names, at most 1,000 |
         | `graph` | with `{"maxNodes": N}` or `{}`, the response also has the flame graph of the compared profiles, in the form of `Diff`, and the origins of its names |
-        | `conditions` | up to 100 [conditions](findings.md#conditions-and-doubts), such as `regression>5%`. They raise `limit` to at least 500, and cannot be combined with `search` or `functions` |
-        | `files` | if the sides were loaded from two files: `left` and `right`, each with `run`, a value of [`profile_run`](findings.md#runs), and optionally `iterationNanos`, the time of an iteration of up to 10,000 benchmarks by name |
+        | `conditions` | up to 20 [conditions](findings.md#conditions-and-doubts), such as `regression>5%`. They raise `limit` to at least 500, and cannot be combined with `search` or `functions` |
+        | `files` | if the sides were loaded from two files: `left` and `right`, each with `run`, a value of [`profile_run`](findings.md#runs), and optionally `iterationNanos`, the time of an iteration of up to 10,000 benchmarks, with 512 KiB of names |
 
         `search` and `functions` apply before `limit`, and also find folded functions. An unknown field or an invalid condition gets 400.
       requestBody:

@@ -100,10 +100,12 @@ fn a_bad_gate_gets_400_with_its_fault() {
     let client = server.client();
     let past = Past::start();
     let file = |nanos: f64| json!({"run": "whole", "iterationNanos": {"a": nanos}});
+    let long_name = json!({"run": "whole", "iterationNanos": {"a".repeat(600_000): 1}});
     for (fields, words) in [
         (json!({"conditions": ["regression"]}), "it has no < or >: write 'regression>5%'"),
         (json!({"conditions": ["total>5%"]}), "only flamectl compares plain sums"),
-        (json!({"conditions": vec!["cost>5%"; 101]}), "at most 100"),
+        (json!({"conditions": vec!["cost>5%"; 21]}), "at most 20"),
+        (json!({"files": {"left": long_name, "right": file(1.0)}}), "600000 bytes of names"),
         (json!({"conditions": ["cost>5%"], "search": "main"}), "conditions need all functions"),
         (json!({"files": {"left": file(1.0)}}), "missing field `right`"),
         (json!({"files": {"left": file(1.0), "right": file(-1.0)}}), "files.right: iterationNanos has the negative"),

@@ -182,3 +182,19 @@ fn pyroscope_gets_a_comparison_of_sums() {
     assert!(ran.err.contains("the values are plain sums"), "{ran:?}");
     diff("regression>5%").failed(3, "needs /api/v1/compare");
 }
+
+#[test]
+fn no_gate_passes_with_a_server_that_does_not_judge() {
+    let fleet = Fleet::start();
+    let side = json!({"profileTypeID": CPU, "labelSelector": "{}", "start": fleet.time(0) * 1000, "end": fleet.time(1) * 1000});
+    let mut report = fleet.server.client().call("api/v1/compare", &json!({"left": side, "right": side}));
+    report.as_object_mut().unwrap().remove("answer").unwrap();
+    let older = serve(move |path| match path {
+        "/api/v1/compare" => answer("200 OK", report.to_string().as_bytes()),
+        path if path.starts_with("/api/v1/regressions") => answer("400 Bad Request", b"minShare: no such parameter"),
+        _ => answer("200 OK", b""),
+    });
+    for arguments in [&["diff", "a", "b", "--type", CPU, "--fail-if", "total>10%"][..], &["regressions", "--fail"]] {
+        run_at(&older, arguments, b"").failed(3, "upgrade the server first");
+    }
+}

@@ -9,13 +9,14 @@ use flamestore_model::frame::may_be_label;
 use flamestore_model::measure::Measure;
 use flamestore_model::query_text::sides;
 use flamestore_model::{MillisRange, Missing, Selector};
+use flamestore_report::answer::Answer;
 use flamestore_report::condition::{Condition, Unit};
 use flamestore_report::{Report, SideSummary, Warning};
 
 use crate::answer::Functions;
 use crate::client::Client;
 use crate::ending::{self, Ending};
-use crate::failure::{Exit, Failure};
+use crate::failure::{Exit, Failure, OLDER_SERVER};
 use crate::local::{Loaded, Subject, TakesFiles, WorkOptions};
 use crate::merged::{Naming, Selection, Weights};
 use crate::output::Output;
@@ -228,6 +229,8 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
         note!("flamectl: the sides differ only in time, so the earlier one is the baseline");
     }
     let report = match explained::fetch(client, [&left, &right], args.limit, &args.fail_if) {
+        // Such a server has no doubts either, so a condition could pass wrongly.
+        Ok(report) if report.answer == Answer::default() => return Err(Failure::new(Exit::Refused, OLDER_SERVER)),
         Ok(report) if report.change.is_none() => {
             Err(Failure::nothing("a side has no profiles before the end of its range"))
         }

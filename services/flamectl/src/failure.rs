@@ -8,6 +8,8 @@ use http::StatusCode;
 
 use crate::columns::escaped;
 
+pub(crate) const OLDER_SERVER: &str = "the server is older than flamectl: upgrade the server first";
+
 /// Exit codes, which scripts can rely on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Exit {

@@ -31,7 +31,7 @@ use flamestore_report::{Report, RowKind};
 
 use crate::answer::Sides;
 
-const MAX_CONDITIONS: usize = 100;
+const MAX_CONDITIONS: usize = 20;
 const MAX_CONDITION_BYTES: usize = 200;
 /// The conditions add up the slower functions, so a report must have a row for each. Causes are the first rows.
 const MIN_ROWS: usize = 500;
@@ -191,7 +191,7 @@ mod tests {
             let message = message(&[text.to_owned()]);
             assert!(message.contains(text) && message.contains(why), "{message}");
         }
-        assert!(message(&vec!["cost>5%".to_owned(); 101]).contains("at most 100"));
+        assert!(message(&vec!["cost>5%".to_owned(); 21]).contains("at most 20"));
         assert!(message(&["x".repeat(201)]).contains("201 bytes"));
     }
 

@@ -4,7 +4,7 @@ use http::StatusCode;
 use prost::Message;
 
 use crate::client::target::{Login, STORED};
-use crate::failure::{Exit, Failure};
+use crate::failure::{Exit, Failure, OLDER_SERVER};
 
 /// Maximum number of characters that are shown from an error response in an unknown format.
 const MAX_REFUSAL_CHARS: usize = 500;
@@ -35,12 +35,14 @@ pub(super) fn refusal(status: StatusCode, body: &[u8], login: Option<&Login>) ->
     Failure::new(exit, format!("the server {verb} ({}): {words}{advice}", status.as_u16()))
 }
 
-/// Returns the remedy for a 401, a 403 or an unknown path.
+/// Returns the remedy for a 401, a 403, or an unknown path, parameter or field.
 fn advice(status: StatusCode, words: &str, login: Option<&Login>) -> Option<String> {
     // Servers also answer 401 to a missing or invalid tenant.
     let words = words.to_ascii_lowercase();
     let is_about_tenant = ["org id", "orgid", "tenant id"].iter().any(|word| words.contains(word));
+    let has_unknown_name = ["no such parameter", "unknown field `"].iter().any(|word| words.contains(word));
     Some(match (status, login) {
+        (StatusCode::BAD_REQUEST, _) if has_unknown_name => OLDER_SERVER.to_owned(),
         (StatusCode::UNAUTHORIZED, Some(login)) if login.source == STORED && words == "no org id" => {
             "your login has several tenants: choose with --tenant or FLAMESTORE_TENANT".to_owned()
         }

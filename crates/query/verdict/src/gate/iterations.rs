@@ -20,11 +20,18 @@ use super::results::{self, path, slower_rows};
 use super::runs::remark_on_hidden_growth;
 
 const MAX_BENCHMARKS: usize = 10_000;
+/// The limit for all names of a file together. The result of each condition can repeat them.
+const MAX_NAMES_BYTES: usize = 512 << 10;
 
 pub(super) fn check(file: &FileFacts) -> Result<(), Fault> {
     let count = file.iteration_nanos.len();
     if count > MAX_BENCHMARKS {
         let message = format!("iterationNanos has {count} benchmarks, but at most {MAX_BENCHMARKS} are allowed");
+        return Err(Fault::invalid(message));
+    }
+    let bytes: usize = file.iteration_nanos.keys().map(String::len).sum();
+    if bytes > MAX_NAMES_BYTES {
+        let message = format!("iterationNanos has {bytes} bytes of names, but at most {MAX_NAMES_BYTES} are allowed");
         return Err(Fault::invalid(message));
     }
     match file.iteration_nanos.values().find(|nanos| **nanos < 0.0) {
