@@ -30,7 +30,7 @@ fn latest_mib(series: &Value) -> Option<f64> {
 fn the_latest_value_of_a_gauge_depends_on_neither_the_range_nor_the_step() {
     let server = Server::start(&[]);
     let scene = Scene::of(&server);
-    scene.each_minute("shop.inuse_space{pod=stopped}", 0..3, 5000 << 20);
+    scene.each_minute("shop.inuse_space{pod=stopped}", 0..8, 5000 << 20);
     scene.each_minute("shop.inuse_space{pod=leaking}", 0..9, 100 << 20);
     scene.each_minute("shop.inuse_space{pod=leaking}", 9..10, 600 << 20);
     scene.each_minute("shop.inuse_space{pod=small}", 0..10, 10 << 20);
@@ -54,6 +54,17 @@ fn a_last_step_that_lacks_instances_is_not_the_latest_value() {
     scene.memory("pod=a", [0, 300], 15, "main");
     scene.memory("pod=b", [0, 315], 15, "main");
     assert_eq!(latest_mib(&scene.ask(MEMORY, [0, 600], json!({"latest": true}))["total"]), Some(200.0));
+}
+
+#[test]
+fn a_group_whose_next_profile_is_not_due_has_a_latest_value() {
+    let server = Server::start(&[]);
+    let scene = Scene::of(&server);
+    scene.memory("pod=often", [0, 585], 15, "main");
+    scene.memory("pod=seldom", [0, 540], 60, "main");
+    scene.memory("pod=stopped", [0, 525], 15, "main");
+    let found = scene.ask(MEMORY, [0, 600], json!({"groupBy": ["pod"], "latest": true}));
+    assert_eq!(Vec::from_iter(list(&found["groups"]).iter().map(latest_mib)), [Some(100.0), Some(100.0), None]);
 }
 
 #[test]

@@ -2,7 +2,7 @@
 //!
 //! - It is the value of the last short step with data, whatever the range and the steps of a chart are.
 //! - Instances send at different moments. If that step has fewer instances than the one before, the one before counts.
-//! - A group without data in the last five minutes of the selection's data has stopped, and has no latest value.
+//! - A group that has missed a profile at the end of the selection's data has stopped, and has no latest value.
 //!
 //! For example, the last steps of a service have 800, 900 and 300 MiB, of 3, 3 and 1 pods. Its latest value is 900 MiB.
 //!
@@ -10,7 +10,7 @@
 
 use std::collections::BTreeMap;
 
-use flamestore_flamegraph::quantity::{Quantities, QuantityKind, QuantityOptions, QuantitySeries};
+use flamestore_flamegraph::quantity::{Quantities, QuantityKind, QuantityOptions, QuantitySeries, Summary};
 use flamestore_model::Fault;
 use flamestore_model::senders::USUAL_DURATION_MS;
 
@@ -51,12 +51,23 @@ impl Caller {
 impl Latest {
     /// `end` has the last steps of all groups.
     fn of(listed: &[QuantitySeries], end: &Quantities) -> Latest {
-        let mut values: BTreeMap<_, _> =
-            end.groups.iter().filter_map(|group| Some((&group.labels, last_complete_value(group)?))).collect();
-        let groups = listed.iter().map(|group| values.remove(&group.labels)).collect();
-        let rest = values.into_values().reduce(|sum, value| sum + value);
+        let end_ms = end.total.summary.last_ms;
+        let mut unlisted = BTreeMap::from_iter(end.groups.iter().map(|group| (&group.labels, group)));
+        let mut groups = Vec::new();
+        for group in listed {
+            let steps = unlisted.remove(&group.labels);
+            groups.push(if has_stopped(&group.summary, end_ms) { None } else { steps.and_then(last_complete_value) });
+        }
+        let running = unlisted.into_values().filter(|group| !has_stopped(&group.summary, end_ms));
+        let rest = running.filter_map(last_complete_value).reduce(|sum, value| sum + value);
         Latest { total: last_complete_value(&end.total), groups, rest }
     }
+}
+
+/// A service that sends once a minute is up to a minute behind the others. A replaced pod falls further behind.
+fn has_stopped(group: &Summary, end_ms: i64) -> bool {
+    let interval_ms = 1e3 * group.profiled_seconds / group.profiles.max(1) as f64;
+    (end_ms - group.last_ms - STEP_MS) as f64 > interval_ms
 }
 
 fn last_complete_value(series: &QuantitySeries) -> Option<f64> {
