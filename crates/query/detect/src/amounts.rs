@@ -1,20 +1,24 @@
 //! Finds the [places](crate::places) in a program whose amount has multiplied.
 //!
-//! A contrast looks for a change of some percent among much other work. But one lock can be a whole profile, and a call
-//! that goes from 20 to 200 ms hides among idle threads. So these searches ask for a large factor, in two stages:
+//! The *amount* of a place is what it costs one instance: its waiting threads, or its share of the CPU time. A contrast
+//! compares shares, and fails where one lock is the whole profile, or where idle threads have most of it. These searches
+//! compare amounts instead. Those vary with the load, so they must rise by a large factor.
 //!
-//! | what | finds the time of each [`Rise`] | finds its places |
+//! Say that the calls of `fetch` go from 20 to 200 ms at 9:00. The first stage finds a [`Rise`] at 9:00, with the hour
+//! before it and the minutes after it as its sides. [`findings`] reads these. The second stage finds that `fetch` has
+//! gone from 0.2 to 2 threads, which is a [`RisenPlace`] and becomes a finding. Each search has its own stages:
+//!
+//! | search | first stage | second stage |
 //! |---|---|---|
 //! | waiting for locks | [`locks`] | [`locks`] |
 //! | other waiting | [`episodes`] | [`waiting`] |
 //! | a short episode of a share | [`episodes`] | [`shares`] |
 //! | a share that grows over days | [`creep`] | [`shares`] |
-//!
-//! [`findings`] reads both sides of each rise, and calls the second stage.
 
 mod callers;
 pub(crate) mod creep;
 pub(crate) mod episodes;
+mod gains;
 mod idle;
 pub(crate) mod locks;
 pub(crate) mod shares;
@@ -32,7 +36,7 @@ use crate::finding::{Evidence, Finding};
 use crate::fleet::{Fleet, VersionSpan};
 use crate::function_shares::{FunctionShares, Key};
 use crate::history::{History, HistoryScope, ValueMeaning};
-use crate::places::{AmountsByPlace, Neighbour};
+use crate::places::Neighbour;
 use crate::reader::{Reader, SideProfiles};
 use crate::statistics::{MAX_PART_OF_RISE, Share};
 use crate::timeline::Timeline;
@@ -46,8 +50,9 @@ pub(crate) const LASTING_MS: i64 = 8 * MINUTE_MS;
 /// if it waits five times as long.
 const MIN_RISE_FACTOR: f64 = 1.5;
 
-/// Two times between which some places may have risen.
+/// A time at which some places may have risen.
 pub(crate) struct Rise<'a> {
+    /// The span that has it.
     span: &'a VersionSpan,
     /// The span before it, if the rise began with a deploy.
     replaced: Option<&'a VersionSpan>,
@@ -56,6 +61,7 @@ pub(crate) struct Rise<'a> {
     after: HistoryScope,
     since_ms: i64,
     ended_ms: Option<i64>,
+    /// What a place needs for a finding.
     min_rise: MinRise,
 }
 
@@ -65,7 +71,7 @@ impl Rise<'_> {
     }
 }
 
-/// The least rise of a place: of its waiting in an instance, or of its share if that is the method.
+/// An amount must grow by both a factor and a difference.
 #[derive(Debug, Clone, Copy)]
 struct MinRise {
     factor: f64,
@@ -78,13 +84,13 @@ impl MinRise {
     }
 }
 
-/// Both sides of a rise.
+/// The profiles of both sides of a rise. They are the input of the second stage.
 pub(crate) struct RiseSides<'a> {
     rise: &'a Rise<'a>,
     measure: ValueMeaning,
     trees: Sides<Tree>,
     shares: Sides<Arc<FunctionShares>>,
-    /// The amounts of an instance.
+    /// The whole cost of an instance.
     totals: Sides<f64>,
     /// The number of instances that have the rise.
     affected: f64,
@@ -96,7 +102,7 @@ pub(crate) struct RisenPlace {
     neighbour: Neighbour,
     /// The additional amount of an instance.
     added: f64,
-    /// The whole amount that the instance would have without that.
+    /// The whole cost that the instance would have without it.
     baseline: f64,
     measured: Option<MeasuredChange>,
     evidence: Evidence,
@@ -126,7 +132,8 @@ pub(crate) fn sufficiency(fleet: &Fleet) -> Sufficiency {
     if has_baseline { Sufficiency::Enough } else { Sufficiency::TooShort }
 }
 
-/// Returns the causes of some rises. A place that has not fallen back is not found again.
+/// Returns a finding for each place that the second stage, `risen_places`, finds in some rises. A place that rises again
+/// while its finding is open gets no second one.
 pub(crate) async fn findings<H: History>(
     reader: &mut Reader<'_, H>,
     fleet: &Fleet,
@@ -168,14 +175,15 @@ fn latest_instances(fleet: &Fleet, rise: &Rise<'_>, span: &VersionSpan) -> f64 {
 
 fn finding(fleet: &Fleet, sides: &RiseSides<'_>, place: RisenPlace) -> Finding {
     let rise = sides.rise;
-    let version = rise.replaced.and(rise.span.name());
+    let version = if rise.is_deploy() { rise.span.name() } else { None };
+    let previous_version = if version.is_some() { rise.replaced.and_then(VersionSpan::name) } else { None };
     let total = latest_instances(fleet, rise, &fleet.whole).max(sides.affected);
     Finding {
         shares: sides.shares_of(&place.function).map(|share| share.estimate(0.0)),
         function: place.function,
         caller: place.neighbour.caller,
         call: place.neighbour.call,
-        previous_version: version.as_ref().and(rise.replaced).and_then(VersionSpan::name),
+        previous_version,
         since_ms: if version.is_some() { rise.span.from_ms } else { rise.since_ms },
         version,
         ended_ms: rise.ended_ms,
@@ -192,38 +200,4 @@ fn finding(fleet: &Fleet, sides: &RiseSides<'_>, place: RisenPlace) -> Finding {
 /// Returns the time from which an amount has fallen back.
 fn end_of_rise(timeline: &Timeline, levels: Sides<f64>) -> Option<i64> {
     timeline.falls(levels, MAX_PART_OF_RISE, LASTING_MS).next().map(|at| timeline.points[at].from_ms)
-}
-
-/// Returns the places that have gained the least amount, whatever their factor is, each with its amounts.
-fn places_with_gain(places: &Sides<AmountsByPlace>, min_rise: MinRise) -> impl Iterator<Item = (&str, Sides<f64>)> {
-    let all = places.after.functions().map(|function| (function, places.as_ref().map(|side| side.amount(function))));
-    all.filter(move |(_, amounts)| amounts.after - amounts.before >= min_rise.added)
-}
-
-/// Returns the neighbour of a place if the place or that call has risen enough, and if the rise is not harmless.
-fn neighbour_if_risen(places: &Sides<AmountsByPlace>, function: &str, rise: &Rise<'_>) -> Option<Neighbour> {
-    let neighbour = places.after.neighbour(function, &places.before);
-    let of_place = places.as_ref().map(|side| side.amount(function));
-    // One call can multiply in a place that has much other work.
-    let of_call = places.as_ref().map(|side| side.part(function, &neighbour));
-    let has_risen = rise.min_rise.is_met(of_place) || rise.min_rise.is_met(of_call);
-    let is_harmless = || is_background(&places.after, function) || is_renamed(places, function, rise.is_deploy());
-    (has_risen && !is_harmless()).then_some(neighbour)
-}
-
-/// In a program with own code, a place without any is a thread of a library. These follow the requests, such as one for
-/// each open connection.
-fn is_background(all: &AmountsByPlace, function: &str) -> bool {
-    all.has_own_code() && !all.is_own_code(function)
-}
-
-/// Returns whether a place is new, and one with about its amount is gone. That also happens if all handlers hang in the
-/// new place, so without a known deploy, both must call the same library function.
-fn is_renamed(places: &Sides<AmountsByPlace>, function: &str, is_deploy: bool) -> bool {
-    let Sides { before: old, after: new } = places;
-    let nothing = AmountsByPlace::default();
-    let has_same_call = |other: &str| old.neighbour(other, &nothing).call == new.neighbour(function, &nothing).call;
-    let is_gone = |other: &str| new.amount(other) == 0.0 && old.amount(other) >= new.amount(function) / 2.0;
-    let is_replaced = |other: &str| is_gone(other) && (is_deploy || has_same_call(other));
-    old.amount(function) == 0.0 && old.functions().any(is_replaced)
 }

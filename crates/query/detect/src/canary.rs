@@ -44,27 +44,40 @@ pub(crate) async fn slower_everywhere<H: History>(
 ) -> Result<Option<Finding>, H::Error> {
     let Some(overlap) = Overlap::of(fleet, deploy) else { return Ok(None) };
     let change = overlap.change_in(&overlap.scope);
-    if !change.is_finite() || !overlap.is_slower_throughout() || overlap.lacks_baseline() {
+    if !change.is_finite() || !overlap.is_slower_throughout() || !overlap.has_baseline() {
         return Ok(None);
     }
+    let Some(error) = standard_error(reader, &overlap).await? else { return Ok(None) };
+    let is_clear = change.ln_1p() >= CLEAR_SCORE * error;
+    Ok(is_clear.then(|| overlap.finding(change, error)))
+}
+
+/// Returns the standard error of the logarithm of the ratio between both versions' costs. It assumes that new instances
+/// differ as much as old ones, so it needs two old ones.
+async fn standard_error<H: History>(
+    reader: &mut Reader<'_, H>,
+    overlap: &Overlap<'_>,
+) -> Result<Option<f64>, H::Error> {
     let scopes = overlap.scopes();
     let [old, new] = reader.instances([&scopes.before, &scopes.after], MAX_INSTANCES).await?;
     if old.len() < 2 {
         return Ok(None);
     }
     let old_count = overlap.loads_in(&overlap.scope).before.instances();
-    let error = (variance_between(&old) * (1.0 / old_count + 1.0 / new.len().max(1) as f64)).sqrt();
-    Ok((change.ln_1p() >= CLEAR_SCORE * error).then(|| overlap.finding(change, error)))
+    let new_count = new.len().max(1) as f64;
+    Ok(Some((variance_between(&old) * (1.0 / old_count + 1.0 / new_count)).sqrt()))
 }
 
-/// Returns the variance of the logarithm of an instance's cost. It is inflated for few instances, which can be alike by
-/// chance.
+/// Returns the variance of the logarithm of an instance's cost: that between machines, plus that of sampling.
 fn variance_between(instances: &[Arc<FunctionShares>]) -> f64 {
     let mean = instances.iter().map(|instance| instance.total).sum::<f64>() / instances.len() as f64;
     let squares: f64 = instances.iter().map(|instance| (instance.total / mean).ln().powi(2)).sum();
-    let freedom = instances.len() as f64 - 1.0;
-    let sampling = 1.0 / instances[0].samples;
-    ((squares / freedom - sampling) * (1.0 + 4.0 / freedom)).max(MIN_DEVIATION.powi(2)) + sampling
+    let degrees_of_freedom = instances.len() as f64 - 1.0;
+    let of_sampling = 1.0 / instances[0].samples;
+    let of_machines = squares / degrees_of_freedom - of_sampling;
+    // Few instances can be alike by chance. The margin is 5 for two of them, and 1.4 for ten.
+    let margin = 1.0 + 4.0 / degrees_of_freedom;
+    (of_machines * margin).max(MIN_DEVIATION.powi(2)) + of_sampling
 }
 
 /// The last hour in which both versions of a deploy ran, without the start of the new one.
@@ -91,9 +104,11 @@ impl<'a> Overlap<'a> {
         self.deploy.spans(self.fleet).map(|span| self.fleet.load(span, scope.from_ms, scope.until_ms))
     }
 
-    /// Returns the change of the cost of an instance that the deploy's causes leave unexplained.
+    /// Returns the change of the cost of an instance beyond the causes of the deploy. If it costs 43 % more, and a slower
+    /// function adds 10 %, that is 30 %.
     fn change_in(&self, scope: &HistoryScope) -> f64 {
-        self.loads_in(scope).map(|load| load.per_instance()).ratio() / (1.0 + self.deploy.explained_change()) - 1.0
+        let cost_ratio = self.loads_in(scope).map(|load| load.per_instance()).ratio();
+        cost_ratio / (1.0 + self.deploy.explained_change()) - 1.0
     }
 
     /// A process that warms up is slower only at first. A rollout adds such processes all the time, so the number of
@@ -106,16 +121,27 @@ impl<'a> Overlap<'a> {
         })
     }
 
-    /// Returns whether the old version has only one instance, or hardly any traffic.
-    fn lacks_baseline(&self) -> bool {
-        let Sides { before: old, after: new } = self.deploy.spans(self.fleet);
-        let Sides { before, after } = self.loads_in(&self.scope);
-        // The slower version inflates the present total, and the former one is too high at night.
-        let former_total = self.fleet.load(old, new.from_ms - LASTING_MS, new.from_ms).mean();
-        let even_share = former_total.min(before.mean() + after.mean()) / (before.instances() + after.instances());
-        before.instances() < 1.5 || before.per_instance() < MIN_TRAFFIC * even_share
+    /// Returns whether the old version has two or more instances, and these still get traffic.
+    fn has_baseline(&self) -> bool {
+        let old = self.loads_in(&self.scope).before;
+        let is_on_standby = old.per_instance() < MIN_TRAFFIC * self.even_share();
+        old.instances() >= 1.5 && !is_on_standby
     }
 
+    /// Returns what an instance would cost if all of both versions shared the work evenly.
+    ///
+    /// That work is the lower of two totals. The present one is too high if the new version is much slower, and the one
+    /// before the deploy is too high if the traffic has fallen since.
+    fn even_share(&self) -> f64 {
+        let spans = self.deploy.spans(self.fleet);
+        let deploy_ms = spans.after.from_ms;
+        let former_total = self.fleet.load(spans.before, deploy_ms - LASTING_MS, deploy_ms).mean();
+        let Sides { before: old, after: new } = self.loads_in(&self.scope);
+        former_total.min(old.mean() + new.mean()) / (old.instances() + new.instances())
+    }
+
+    /// All functions together always have a share of 100 %. So the shares of this finding are the costs of both versions,
+    /// as parts of the new one.
     fn finding(&self, change: f64, error: f64) -> Finding {
         let Sides { before: old, after: new } = self.deploy.spans(self.fleet);
         let Sides { before, after } = self.loads_in(&self.scope);

@@ -8,10 +8,8 @@ use flamestore_compare::Sides;
 use flamestore_flamegraph::Tree;
 use flamestore_model::time::HOUR_MS;
 
-use super::{
-    LASTING_MS, MIN_RISE_FACTOR, MIN_WAIT_FACTOR, MinRise, Rise, RiseSides, RisenPlace, end_of_rise, idle,
-    places_with_gain,
-};
+use super::gains::places_with_gain;
+use super::{LASTING_MS, MIN_RISE_FACTOR, MIN_WAIT_FACTOR, MinRise, Rise, RiseSides, RisenPlace, end_of_rise, idle};
 use crate::fleet::{Fleet, VersionSpan};
 use crate::history::{HistoryScope, LoadPoint, ValueMeaning, highest};
 use crate::places::AmountsByPlace;

@@ -6,7 +6,8 @@
 use flamestore_compare::{Sides, runtime_work};
 use flamestore_report::regressions::MeasuredChange;
 
-use super::{MIN_RISE_FACTOR, RiseSides, RisenPlace, neighbour_if_risen, places_with_gain};
+use super::gains::{neighbour_if_risen, places_with_gain};
+use super::{MIN_RISE_FACTOR, RiseSides, RisenPlace};
 use crate::effects::{runtime_change, runtime_share};
 use crate::finding::Evidence;
 use crate::function_shares::Key;

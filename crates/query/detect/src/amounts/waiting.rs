@@ -9,7 +9,8 @@ use flamestore_compare::Sides;
 use flamestore_flamegraph::Tree;
 
 use super::callers::{self, Waits};
-use super::{RiseSides, RisenPlace, idle, neighbour_if_risen, places_with_gain};
+use super::gains::{neighbour_if_risen, places_with_gain};
+use super::{RiseSides, RisenPlace, idle};
 use crate::history::ValueMeaning;
 use crate::places::{AmountsByPlace, Neighbour};
 

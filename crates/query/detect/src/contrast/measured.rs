@@ -5,15 +5,21 @@
 //! shares.
 
 use flamestore_compare::{STEADIER, Sides};
+use flamestore_model::time::MINUTE_MS;
 use flamestore_report::regressions::{InstanceCount, MeasuredChange, MeasuredRange};
 
 use super::Contrast;
 use crate::effects::runtime_change;
 use crate::finding::{Evidence, Finding};
-use crate::fleet::Fleet;
+use crate::fleet::{Fleet, floor_to};
 use crate::history::HistoryScope;
 use crate::suspect::Suspect;
-use crate::window::{Window, nearest_parts};
+use crate::window::{SIDE_MS, Window};
+
+/// A cost is measured over at least this many steps of the timeline, because one step can hold both sides.
+const MIN_MEASURED_STEPS: i64 = 4;
+/// New processes cost more for this long, so the measured change of a deploy leaves that time out.
+const START_UP_MS: i64 = 5 * MINUTE_MS;
 
 /// Numbers of instances.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -85,6 +91,36 @@ impl Contrast {
     /// Returns the ratio of the load if that of the whole cost is another one than between the windows.
     fn load_ratio_with(&self, cost_ratio: f64) -> f64 {
         self.load_ratio * cost_ratio / self.cost_ratio()
+    }
+}
+
+/// Returns about a quarter of each side, next to the change, where the traffic differs least. For sides of 30 minutes
+/// around a deploy at 10:00, these are 9:51 to 9:59 and 10:05 to 10:13.
+fn nearest_parts(fleet: &Fleet, sides: Sides<&Window>) -> Sides<Window> {
+    let Sides { before, after } = sides;
+    let step_ms = fleet.step_ms;
+    let round_up = |time_ms: i64| floor_to(time_ms + step_ms - 1, step_ms);
+    let length_ms = round_up((before.scope.length().max(SIDE_MS) / 4).max(MIN_MEASURED_STEPS * step_ms));
+    let after_from_ms = round_up(after.scope.from_ms + (after.scope.length() / 4).min(START_UP_MS));
+    let after_until_ms = after_from_ms + length_ms;
+    // In the last step of the first side, its instances are drained or changed.
+    let last_step_ms = floor_to(before.scope.until_ms, step_ms) - step_ms;
+    // If it still runs, as beside a canary, both parts have the same time.
+    let before_until_ms = after_until_ms.min(last_step_ms);
+    Sides {
+        before: part_of(fleet, before, before_until_ms - length_ms, before_until_ms),
+        after: part_of(fleet, after, after_from_ms, after_until_ms),
+    }
+}
+
+/// Returns the whole window if the part has no data.
+fn part_of(fleet: &Fleet, window: &Window, from_ms: i64, until_ms: i64) -> Window {
+    let scope = window.scope.during(from_ms.max(window.scope.from_ms), until_ms.min(window.scope.until_ms));
+    let spans = fleet.spans.iter().filter(|span| Some(&span.version) == scope.version.as_ref());
+    let mut loads = spans.map(|span| fleet.load(span, scope.from_ms, scope.until_ms));
+    match loads.find(|load| load.per_instance() > 0.0) {
+        Some(load) => Window { scope, load },
+        None => window.clone(),
     }
 }
 

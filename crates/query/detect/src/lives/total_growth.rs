@@ -1,8 +1,11 @@
 //! Measures the lasting growth of the total of a process, by which instances are ranked.
 //!
 //! A time is divided into thirds, and the smaller of the two gains between them counts. So 100, 120, 140 has a growth
-//! of 20, while a warm-up (100, 140, 140) and a late step (100, 100, 140) have none. That is added up over the
-//! [`suffixes`] of a life.
+//! of 20, while a warm-up (100, 140, 140) and a late step (100, 100, 140) have none. A leak of the last hours is such a
+//! late step in a life of a week. So ever shorter ends of the life, its [`suffixes`], are measured too, and added up.
+//!
+//! A leak is *fast* if it adds [`fast_growth`] within two hours. Its process may run out of memory soon, so it is
+//! searched first, and already in a life of 25 minutes.
 
 use flamestore_compare::heap_period;
 use flamestore_model::time::MINUTE_MS;
@@ -20,8 +23,9 @@ const MIN_FAST_SAMPLES: f64 = 128.0;
 
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct TotalGrowth {
-    /// Within two hours, it grows at half the pace of a fast leak.
+    /// The process may have a fast leak. Only its stacks can tell.
     pub(super) is_fast: bool,
+    /// The sum of the growths of all suffixes. It serves only to rank instances.
     pub(super) amount: f64,
 }
 
@@ -29,14 +33,22 @@ impl TotalGrowth {
     pub(super) fn of(timeline: &Fleet, life: &HistoryScope, measure: ValueMeaning) -> TotalGrowth {
         let mut growth = TotalGrowth::default();
         for suffix in suffixes(life, true) {
-            let levels = suffix.parts(3).into_iter().map(|third| timeline.load_of_all(&third).per_instance());
-            let [early, middle, late] = Vec::from_iter(levels.filter(|level| *level > 0.0))[..] else { continue };
-            growth.add(TotalGrowth {
-                is_fast: suffix.length() <= MIN_LIFE_MS && late - middle >= fast_growth(early, measure) / 6.0,
-                amount: (middle - early).min(late - middle),
-            });
+            growth.add(TotalGrowth::of_thirds(timeline, &suffix, measure));
         }
         growth
+    }
+
+    /// There is no growth if a third lacks data.
+    fn of_thirds(timeline: &Fleet, scope: &HistoryScope, measure: ValueMeaning) -> TotalGrowth {
+        let levels = scope.parts(3).into_iter().map(|third| timeline.load_of_all(&third).per_instance());
+        let levels = Vec::from_iter(levels.filter(|level| *level > 0.0));
+        let [early, middle, late] = levels[..] else { return TotalGrowth::default() };
+        // A fast leak adds a third of its growth from one third to the next. Half of that is enough to read the stacks.
+        let min_fast_gain = fast_growth(early, measure) / 6.0;
+        TotalGrowth {
+            is_fast: scope.length() <= MIN_LIFE_MS && late - middle >= min_fast_gain,
+            amount: (middle - early).min(late - middle),
+        }
     }
 
     pub(super) fn add(&mut self, other: TotalGrowth) {
@@ -45,7 +57,7 @@ impl TotalGrowth {
     }
 }
 
-/// Returns the growth from which a leak in a process of some level is fast.
+/// Returns the growth that a fast leak adds to a process of some level.
 pub(crate) fn fast_growth(level: f64, measure: ValueMeaning) -> f64 {
     match measure.unit_bytes {
         Some(bytes) => (MIN_FAST_SAMPLES * heap_period(bytes, measure.period)).max(MIN_FAST_GROWTH * level),
@@ -54,10 +66,10 @@ pub(crate) fn fast_growth(level: f64, measure: ValueMeaning) -> f64 {
     }
 }
 
-/// Returns a life, and then its last 40 %, the last 40 % of that, and so on. A leak of three hours is too small a part
-/// of a life of a week. The last suffix has at most 8 hours, or 75 minutes for a fast leak.
-pub(crate) fn suffixes(life: &HistoryScope, is_fast: bool) -> Vec<HistoryScope> {
-    let short_enough_ms = if is_fast { 3 * MIN_FAST_LIFE_MS } else { 4 * MIN_LIFE_MS };
+/// Returns a life, its last 40 %, the last 40 % of that, and so on. For a day, these are 24, 9.6 and 3.8 hours. They end
+/// with the first one of at most 8 hours. If a fast leak is searched, they go on to one of at most 75 minutes.
+pub(crate) fn suffixes(life: &HistoryScope, is_for_fast_leak: bool) -> Vec<HistoryScope> {
+    let short_enough_ms = if is_for_fast_leak { 3 * MIN_FAST_LIFE_MS } else { 4 * MIN_LIFE_MS };
     let mut all = vec![life.clone()];
     let mut length_ms = life.length();
     while length_ms > short_enough_ms {
