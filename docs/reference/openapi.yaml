@@ -2180,6 +2180,10 @@ components:
         difference: { type: number }
         kind: { $ref: "#/components/schemas/RowKind" }
         name: { type: string }
+    CaveatKind:
+      type: string
+      enum: [truncated, sides, method]
+      description: "`truncated`: The rows lack some functions. `sides`: It is about these two sides. `method`: It holds for each comparison of this measure, or with such a result."
     CheckStatus:
       type: string
       enum: [examined, insufficient, partial, skipped]
@@ -2197,18 +2201,56 @@ components:
         repository: { type: string }
         to: { type: string }
         url: { type: string }
+    ComparisonAnswer:
+      type: object
+      description: "The result of a comparison for people. The texts can change between versions."
+      required: [tone, conclusion, headline, kinds]
+      properties:
+        areRuns: { type: boolean, description: "The sides are [runs](findings.md#runs), or files of runs, such as their heaps." }
+        caveats: { type: array, items: { $ref: "#/components/schemas/ComparisonCaveat" } }
+        conclusion: { type: string, description: "Such as `1 function slower, 0 faster`." }
+        doubts: { type: array, items: { type: string }, description: "The `doubts` of the report in words. A condition can hold in spite of one." }
+        headline: { type: string, description: "The cost of an instance and `conclusion` in one line. For runs, it is only `conclusion`." }
+        kinds: { $ref: "#/components/schemas/KindWords" }
+        lead: { $ref: "#/components/schemas/ComparisonFigure", description: "The [figure to show first](findings.md#the-answer). It is absent if a side is empty." }
+        rest: { $ref: "#/components/schemas/ComparisonRest", description: "The name of `breakdown.rest`. It is absent if the rest would only repeat the whole." }
+        second: { $ref: "#/components/schemas/ComparisonFigure", description: "The total if the cost of an instance leads, and the other way round. Runs and `concurrent` sides have only `lead`." }
+        tone: { $ref: "#/components/schemas/ComparisonTone" }
+        traffic: { type: array, items: { $ref: "#/components/schemas/TrafficLine" }, description: "`requests` in words." }
+    ComparisonCaveat:
+      type: object
+      description: "A limit of a comparison."
+      required: [kind, text]
+      properties:
+        kind: { $ref: "#/components/schemas/CaveatKind" }
+        text: { type: string, description: "One or more sentences." }
+    ComparisonFigure:
+      type: object
+      description: "A measured change of all functions together."
+      required: [basis, before, after, change, text]
+      properties:
+        after: { type: number }
+        basis: { $ref: "#/components/schemas/FigureBasis" }
+        before: { type: number }
+        change: { type: number, description: "The relative change." }
+        text: { type: string, description: "Such as `total +98.0%: 1.00 cores → 1.98 cores, 2 → 4 instances`, or `cost per instance +20.0% (noise ±2.7%)`." }
     ComparisonReport:
       type: object
       description: "Shares and changes are fractions: 0.2 means 20 %. A *cost* is the [rate or gauge](quantities.md) of one running instance, so the number of pods, the length of the ranges and missing data do not change it. [Idle time](quantities.md#instances-and-gaps) counts as zero."
-      required: [profileType, unit, quantity, left, right, change, noise, common, concurrent, verdict, warnings, functions, matched, rows]
+      required: [profileType, unit, quantity, left, right, change, noise, common, concurrent, verdict, answer, warnings, functions, matched, rows]
       properties:
+        answer: { $ref: "#/components/schemas/ComparisonAnswer" }
+        areEndpoints: { type: boolean, description: "The sides have different conditions on `span_name`. A `moved` function then does the same work as one of the other side." }
         benchmarkAdvice: { type: string, description: "How to fix the iterations, if the sides are [runs that may have a fixed time](findings.md#runs). The rows then show only where that time went, and not whether an iteration is slower." }
         breakdown: { $ref: "#/components/schemas/Breakdown", description: "The amounts that add up. They are absent if a side is empty." }
         change: { type: [number, "null"], description: "The relative change of the cost. It is `null` if a side is empty." }
         common: { type: number, description: "The relative change that all functions share, as load causes it. It is 0 if it is within noise, or if most of the work did not move together." }
         concurrent: { type: boolean, description: "The sides share at least half of the shorter one's time, as a canary does." }
+        conditions: { type: array, items: { $ref: "#/components/schemas/ConditionResult" }, description: "The results of the `conditions` of the request, in their order." }
+        doubts: { type: array, items: { $ref: "#/components/schemas/Doubt" }, description: "The reasons why the rows may not support [a verdict](findings.md#conditions-and-doubts), also without `conditions`." }
         functions: { type: integer, format: int64, description: "The number of functions on both sides." }
         graph: { $ref: "#/components/schemas/DifferenceGraph", description: "Only if the request has `graph`." }
+        iterations: { type: array, items: { $ref: "#/components/schemas/IterationChange" }, description: "The time of an iteration of each benchmark in `files`, if it stands in for the time of such runs. The one that has grown most is first." }
         left: { $ref: "#/components/schemas/SideSummary" }
         matched: { type: integer, format: int64, description: "The number of rows before `limit`." }
         noise: { type: number, description: "A `change` up to this size is noise." }
@@ -2222,6 +2264,14 @@ components:
         unit: { type: string }
         verdict: { $ref: "#/components/schemas/Conclusion" }
         warnings: { type: array, items: { $ref: "#/components/schemas/ComparisonWarning" } }
+    ComparisonRest:
+      type: object
+      description: "The words for all stacks that no cause explains."
+      required: [kind, title]
+      properties:
+        kind: { type: string, description: "`load` or `alike` if most of them changed by one factor, and otherwise empty." }
+        reason: { type: string, description: "The evidence for the title, such as `most functions grew alike`." }
+        title: { type: string, description: "Such as `more load, or a slower machine`, or `everything else`." }
     ComparisonRow:
       type: object
       description: "One [function](frames.md) with all its lines. `before`, `after` and `difference` are its measured costs with callees; a cause has only the stacks that it explains."
@@ -2248,6 +2298,10 @@ components:
         self: { $ref: "#/components/schemas/Amounts", description: "The stacks that end in the function." }
         source: { $ref: "#/components/schemas/SourcePosition", description: "The line that has most of the growth of the first row, if the sides are runs or its own function has no name." }
         total: { $ref: "#/components/schemas/Amounts", description: "The stacks that contain the function. Recursion counts once." }
+    ComparisonTone:
+      type: string
+      enum: [grew, shrank, quiet]
+      description: "Whether the leading figure shows a change of the code. `quiet`: The figure is noise, load or traffic, or there is a doubt."
     ComparisonWarning:
       type: string
       enum: [left-incomplete, right-incomplete, unequal-sides, truncated, warming-up, unsampled, unused-requests, unknown]
@@ -2256,6 +2310,20 @@ components:
       type: string
       enum: [unchanged, grew-alike, shrank-alike, changed, no-data]
       description: "`changed`: Some function is slower or faster. `no-data`: A side is empty."
+    ConditionOutcome:
+      type: string
+      enum: [holds, passes, undecided]
+      description: "`holds`: The condition is true, so a build should fail. `passes`: The condition is false. `undecided`: The profiles support neither answer."
+    ConditionResult:
+      type: object
+      description: "The result of a [condition](findings.md#conditions-and-doubts)."
+      required: [condition, outcome, text, found]
+      properties:
+        condition: { type: string }
+        doubt: { $ref: "#/components/schemas/Doubt", description: "Present if the outcome is `undecided`." }
+        found: { type: array, items: { type: string }, description: "The functions or benchmarks for which the condition is true, the largest change first. `total` means the whole profile." }
+        outcome: { $ref: "#/components/schemas/ConditionOutcome" }
+        text: { type: string, description: "What was measured, in words." }
     ConfiningLabel:
       type: object
       required: [name, value]
@@ -2344,6 +2412,15 @@ components:
         levels: { type: array, items: { type: array, items: { type: integer, format: int64 } }, description: "Seven numbers for each node: offset, total and self value of the left side, the same of the right side, and the index of its name." }
         names: { type: array, items: { type: string } }
         origins: { type: array, items: { $ref: "#/components/schemas/NameOrigin" }, description: "Those of the right side come first. Absent if some names lack theirs." }
+    Doubt:
+      type: object
+      description: "A reason why the profiles may not support a verdict."
+      required: [id, reason, remedy]
+      properties:
+        id: { type: string, description: "One of [these names](findings.md#conditions-and-doubts). Later versions can add others." }
+        lacksProfiles: { type: boolean, description: "Profiles are missing, so every condition is undecided, and plain sums mislead too." }
+        reason: { type: string, description: "A clause, such as `the runs have too few samples`." }
+        remedy: { type: string, description: "An instruction, without a period." }
     EndpointChange:
       type: object
       required: [name, change]
@@ -2379,6 +2456,10 @@ components:
         slowest: { type: array, items: { $ref: "#/components/schemas/SpanRow" }, description: "The three most expensive spans." }
         spans: { type: integer, format: int64, description: "The number of spans that have samples." }
         usual: { type: number, description: "The mean of these spans, in the unit of `profileType`." }
+    FigureBasis:
+      type: string
+      enum: [total, instance, run]
+      description: "`total`: The rate or level of all instances together. `instance`: The rate or level of one instance. `run`: The amount of a whole run."
     FindingSize:
       type: object
       description: "The one size of a finding, which every page, command and alert repeats."
@@ -2424,6 +2505,26 @@ components:
       properties:
         affected: { type: integer, format: int64 }
         total: { type: integer, format: int64 }
+    IterationChange:
+      type: object
+      description: "The time of an iteration of a benchmark on both sides, as its tool has printed it."
+      required: [name, beforeNanos, afterNanos, text]
+      properties:
+        afterNanos: { type: number }
+        beforeNanos: { type: number }
+        name: { type: string }
+        text: { type: string, description: "The name, the change and both times, in words." }
+    KindWords:
+      type: object
+      description: "The word for each `kind` of a row. For example, `slower` is `grew` for a gauge, and `waited more` for a lock."
+      required: [slower, faster, moved, follows, noise, traffic]
+      properties:
+        faster: { type: string }
+        follows: { type: string }
+        moved: { type: string }
+        noise: { type: string }
+        slower: { type: string }
+        traffic: { type: string }
     LeftOut:
       type: object
       description: "A profile type that an answer lacks, with the services that have it."
@@ -2560,6 +2661,7 @@ components:
         state: { $ref: "#/components/schemas/RegressionState" }
         summary: { type: string, description: "One sentence for people, with the headline, the cause, the cost and the time." }
         topic: { $ref: "#/components/schemas/Topic", description: "`topic`, `size`, `headline` and `cause` are missing if a version up to 0.5 has made the finding." }
+        traffic: { type: array, items: { $ref: "#/components/schemas/TrafficLine" }, description: "`requests` in words." }
         version: { type: string, description: "The version that brought the regression. It is absent if no deploy did." }
         versionLabel: { type: string, description: "The label that names the versions of the service." }
         waiting: { $ref: "#/components/schemas/Waiting", description: "The waiting in `costUnit`, for a finding about waiting, whose shares say little." }
@@ -2574,15 +2676,18 @@ components:
       properties:
         deploys: { type: array, items: { $ref: "#/components/schemas/DeployMark" }, description: "The versions, with the first and last time of their data. A rollback is a deploy too." }
         fromMs: { type: integer, format: int64 }
+        gate: { $ref: "#/components/schemas/RolloutResult", description: "Present if the request has `gate=true`." }
         lockRegressions: { type: array, items: { $ref: "#/components/schemas/Regression" }, description: "The findings about locks. They are in `regressions` instead if no other type was examined." }
         lockServices: { type: array, items: { $ref: "#/components/schemas/ServiceCheck" }, description: "The entries of `services` for `lockRegressions`." }
         noticeServices: { type: array, items: { $ref: "#/components/schemas/ServiceCheck" }, description: "The entries of `services` for the further measures, which can only have notices. Another measure has an entry if its search for notices has failed." }
         notices: { type: array, items: { $ref: "#/components/schemas/Regression" }, description: "The findings that are only listed: those about further measures, and young, short or gradual changes." }
         partial: { type: boolean, description: "Regressions may be missing, because a service is `partial` or `skipped`. A skipped entry of `lockServices` or `noticeServices` does not count." }
+        partialReason: { type: string, description: "A sentence that says why the answer is `partial`." }
         regressions: { type: array, items: { $ref: "#/components/schemas/Regression" }, description: "The findings, the most expensive first. Costs in cores come before costs in bytes." }
         services: { type: array, items: { $ref: "#/components/schemas/ServiceCheck" }, description: "One entry for each service and profile type that was to be examined." }
         unexaminedTypes: { type: array, items: { $ref: "#/components/schemas/UnexaminedType" }, description: "The measures that services send, and for which there is no search." }
         untilMs: { type: integer, format: int64 }
+        warnings: { type: array, items: { type: string }, description: "Sentences about parameters that may not have the intended effect, such as a `version` that is a moved tag." }
     RegressionState:
       type: string
       enum: [open, resolved, accepted]
@@ -2591,6 +2696,17 @@ components:
       type: string
       enum: [cost-more, other-traffic, less-traffic, warm-up, inexact-clock]
       description: "`cost-more`: The traffic is equal, so this is a regression. `other-traffic`: The traffic differs, but is no likely reason. A gate is undecided. `less-traffic`: An instance has fewer requests, which can be the reason. `warm-up`: The new processes are too young, or their later minutes lack the growth. `inexact-clock`: The profiler also counts the waiting for a core."
+    RolloutOutcome:
+      type: string
+      enum: [passes, fails, partial, too-little-data]
+      description: "`passes`: There is enough data, and no regression in it. `fails`: There is a regression. `partial`: Regressions may be missing. A later request can have a result. `too-little-data`: There is too little data to tell. A later request can have a result."
+    RolloutResult:
+      type: object
+      description: "The answer whether [a rollout](findings.md#rollouts) may go on."
+      required: [outcome, text]
+      properties:
+        outcome: { $ref: "#/components/schemas/RolloutOutcome" }
+        text: { type: string, description: "The reason for the outcome, in words." }
     RowCost:
       type: object
       required: [self, total]
@@ -2637,7 +2753,7 @@ components:
         marks: { type: array, items: { $ref: "#/components/schemas/Mark" } }
         runSeconds: { type: number, description: "The length of the run, if the sides are [runs that end](findings.md#runs). A cost times this is its amount. `common`, `verdict`, and the `kind` and `change` of rows are then about amounts." }
         sum: { type: integer, format: int64, description: "The plain sum of the samples." }
-        value: { type: number, description: "The rate or level of all instances together." }
+        value: { type: number, description: "The rate or level of all instances together. Like `instances`, it leaves out the minutes of a [rollout](findings.md#totals-of-versions)." }
     SourceAnswer:
       oneOf: [{ type: object, additionalProperties: false, required: [source], properties: { source: { $ref: "#/components/schemas/SourceText" } } }, { type: object, additionalProperties: false, required: [absent], properties: { absent: { $ref: "#/components/schemas/Absence" } } }]
     SourceFile:
@@ -2766,6 +2882,7 @@ components:
         state: { $ref: "#/components/schemas/RegressionState" }
         summary: { type: string, description: "One sentence for people, with the headline, the cause, the cost and the time." }
         topic: { $ref: "#/components/schemas/Topic", description: "`topic`, `size`, `headline` and `cause` are missing if a version up to 0.5 has made the finding." }
+        traffic: { type: array, items: { $ref: "#/components/schemas/TrafficLine" }, description: "`requests` in words." }
         version: { type: string, description: "The version that brought the regression. It is absent if no deploy did." }
         versionLabel: { type: string, description: "The label that names the versions of the service." }
         waiting: { $ref: "#/components/schemas/Waiting", description: "The waiting in `costUnit`, for a finding about waiting, whose shares say little." }
@@ -2784,6 +2901,13 @@ components:
         endpoints: { type: array, items: { $ref: "#/components/schemas/EndpointChange" }, description: "Up to three large endpoints whose requests have changed unlike the others. If `allRequests` is set, also those whose cost has." }
         knowsEndpoints: { type: boolean, description: "The counts have the span names of the profiles. Otherwise a busier endpoint can look slower." }
         leftOutMinutes: { type: integer, format: int64, description: "The figures lack this many minutes of both sides, in which the counts do not fit the profiles." }
+    TrafficLine:
+      type: object
+      description: "A statement about the requests, such as `requests +1 %; cost of each +49 %`."
+      required: [text]
+      properties:
+        endpoint: { type: string, description: "The subject of the statement, if it is about an endpoint. `text` then follows it, as in `has 40 % more requests`." }
+        text: { type: string }
     UnexaminedType:
       type: object
       required: [service, profileType]

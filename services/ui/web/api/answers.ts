@@ -156,6 +156,13 @@ export interface CauseCost {
 }
 
 /**
+ * `truncated`: The rows lack some functions.
+ * `sides`: It is about these two sides.
+ * `method`: It holds for each comparison of this measure, or with such a result.
+ */
+export type CaveatKind = 'truncated' | 'sides' | 'method';
+
+/**
  * `insufficient`: There is too little data for a statement, or requests cost more at another traffic.
  * `partial`: Some data could not be read, or some profiles were refused.
  * `skipped`: The time ran out, or a query failed.
@@ -174,12 +181,56 @@ export interface Commits {
   url: string;
 }
 
+/** The result of a comparison for people. The texts can change between versions. */
+export interface ComparisonAnswer {
+  /** The sides are [runs](findings.md#runs), or files of runs, such as their heaps. */
+  areRuns?: boolean;
+  caveats?: ComparisonCaveat[];
+  /** Such as `1 function slower, 0 faster`. */
+  conclusion: string;
+  /** The `doubts` of the report in words. A condition can hold in spite of one. */
+  doubts?: string[];
+  /** The cost of an instance and `conclusion` in one line. For runs, it is only `conclusion`. */
+  headline: string;
+  kinds: KindWords;
+  /** The [figure to show first](findings.md#the-answer). It is absent if a side is empty. */
+  lead?: ComparisonFigure;
+  /** The name of `breakdown.rest`. It is absent if the rest would only repeat the whole. */
+  rest?: ComparisonRest;
+  /** The total if the cost of an instance leads, and the other way round. Runs and `concurrent` sides have only `lead`. */
+  second?: ComparisonFigure;
+  tone: ComparisonTone;
+  /** `requests` in words. */
+  traffic?: TrafficLine[];
+}
+
+/** A limit of a comparison. */
+export interface ComparisonCaveat {
+  kind: CaveatKind;
+  /** One or more sentences. */
+  text: string;
+}
+
+/** A measured change of all functions together. */
+export interface ComparisonFigure {
+  after: number;
+  basis: FigureBasis;
+  before: number;
+  /** The relative change. */
+  change: number;
+  /** Such as `total +98.0%: 1.00 cores → 1.98 cores, 2 → 4 instances`, or `cost per instance +20.0% (noise ±2.7%)`. */
+  text: string;
+}
+
 /**
  * Shares and changes are fractions: 0.2 means 20 %. A *cost* is the [rate or gauge](quantities.md) of one running
  * instance, so the number of pods, the length of the ranges and missing data do not change it.
  * [Idle time](quantities.md#instances-and-gaps) counts as zero.
  */
 export interface ComparisonReport {
+  answer: ComparisonAnswer;
+  /** The sides have different conditions on `span_name`. A `moved` function then does the same work as one of the other side. */
+  areEndpoints?: boolean;
   /**
    * How to fix the iterations, if the sides are [runs that may have a fixed time](findings.md#runs). The rows then show only
    * where that time went, and not whether an iteration is slower.
@@ -196,10 +247,19 @@ export interface ComparisonReport {
   common: number;
   /** The sides share at least half of the shorter one's time, as a canary does. */
   concurrent: boolean;
+  /** The results of the `conditions` of the request, in their order. */
+  conditions?: ConditionResult[];
+  /** The reasons why the rows may not support [a verdict](findings.md#conditions-and-doubts), also without `conditions`. */
+  doubts?: Doubt[];
   /** The number of functions on both sides. */
   functions: number;
   /** Only if the request has `graph`. */
   graph?: DifferenceGraph;
+  /**
+   * The time of an iteration of each benchmark in `files`, if it stands in for the time of such runs. The one that has
+   * grown most is first.
+   */
+  iterations?: IterationChange[];
   left: SideSummary;
   /** The number of rows before `limit`. */
   matched: number;
@@ -227,6 +287,16 @@ export interface ComparisonReport {
   unit: string;
   verdict: Conclusion;
   warnings: ComparisonWarning[];
+}
+
+/** The words for all stacks that no cause explains. */
+export interface ComparisonRest {
+  /** `load` or `alike` if most of them changed by one factor, and otherwise empty. */
+  kind: string;
+  /** The evidence for the title, such as `most functions grew alike`. */
+  reason?: string;
+  /** Such as `more load, or a slower machine`, or `everything else`. */
+  title: string;
 }
 
 /**
@@ -287,6 +357,12 @@ export interface ComparisonRow {
 }
 
 /**
+ * Whether the leading figure shows a change of the code.
+ * `quiet`: The figure is noise, load or traffic, or there is a doubt.
+ */
+export type ComparisonTone = 'grew' | 'shrank' | 'quiet';
+
+/**
  * `left-incomplete`: The coverage of the left side is below 90 %.
  * `right-incomplete`: The coverage of the right side is below 90 %.
  * `unequal-sides`: The profiled times differ by more than 5 %, so sums mislead.
@@ -303,6 +379,25 @@ export type ComparisonWarning = 'left-incomplete' | 'right-incomplete' | 'unequa
  * `no-data`: A side is empty.
  */
 export type Conclusion = 'unchanged' | 'grew-alike' | 'shrank-alike' | 'changed' | 'no-data';
+
+/**
+ * `holds`: The condition is true, so a build should fail.
+ * `passes`: The condition is false.
+ * `undecided`: The profiles support neither answer.
+ */
+export type ConditionOutcome = 'holds' | 'passes' | 'undecided';
+
+/** The result of a [condition](findings.md#conditions-and-doubts). */
+export interface ConditionResult {
+  condition: string;
+  /** Present if the outcome is `undecided`. */
+  doubt?: Doubt;
+  /** The functions or benchmarks for which the condition is true, the largest change first. `total` means the whole profile. */
+  found: string[];
+  outcome: ConditionOutcome;
+  /** What was measured, in words. */
+  text: string;
+}
 
 export interface ConfiningLabel {
   name: string;
@@ -438,6 +533,18 @@ export interface DifferenceGraph {
   origins?: NameOrigin[];
 }
 
+/** A reason why the profiles may not support a verdict. */
+export interface Doubt {
+  /** One of [these names](findings.md#conditions-and-doubts). Later versions can add others. */
+  id: string;
+  /** Profiles are missing, so every condition is undecided, and plain sums mislead too. */
+  lacksProfiles?: boolean;
+  /** A clause, such as `the runs have too few samples`. */
+  reason: string;
+  /** An instruction, without a period. */
+  remedy: string;
+}
+
 export interface EndpointChange {
   /** The change of its requests. */
   change: number;
@@ -490,6 +597,13 @@ export interface EndpointRow {
   /** The mean of these spans, in the unit of `profileType`. */
   usual?: number;
 }
+
+/**
+ * `total`: The rate or level of all instances together.
+ * `instance`: The rate or level of one instance.
+ * `run`: The amount of a whole run.
+ */
+export type FigureBasis = 'total' | 'instance' | 'run';
 
 /** The one size of a finding, which every page, command and alert repeats. */
 export interface FindingSize {
@@ -561,6 +675,25 @@ export interface GrowthRow {
 export interface InstanceCount {
   affected: number;
   total: number;
+}
+
+/** The time of an iteration of a benchmark on both sides, as its tool has printed it. */
+export interface IterationChange {
+  afterNanos: number;
+  beforeNanos: number;
+  name: string;
+  /** The name, the change and both times, in words. */
+  text: string;
+}
+
+/** The word for each `kind` of a row. For example, `slower` is `grew` for a gauge, and `waited more` for a lock. */
+export interface KindWords {
+  faster: string;
+  follows: string;
+  moved: string;
+  noise: string;
+  slower: string;
+  traffic: string;
 }
 
 /** A profile type that an answer lacks, with the services that have it. */
@@ -772,6 +905,8 @@ export interface Regression {
   summary: string;
   /** `topic`, `size`, `headline` and `cause` are missing if a version up to 0.5 has made the finding. */
   topic?: Topic;
+  /** `requests` in words. */
+  traffic?: TrafficLine[];
   /** The version that brought the regression. It is absent if no deploy did. */
   version?: string;
   /** The label that names the versions of the service. */
@@ -793,6 +928,8 @@ export interface RegressionReport {
   /** The versions, with the first and last time of their data. A rollback is a deploy too. */
   deploys: DeployMark[];
   fromMs: number;
+  /** Present if the request has `gate=true`. */
+  gate?: RolloutResult;
   /** The findings about locks. They are in `regressions` instead if no other type was examined. */
   lockRegressions?: Regression[];
   /** The entries of `services` for `lockRegressions`. */
@@ -809,6 +946,8 @@ export interface RegressionReport {
    * `noticeServices` does not count.
    */
   partial: boolean;
+  /** A sentence that says why the answer is `partial`. */
+  partialReason?: string;
   /** The findings, the most expensive first. Costs in cores come before costs in bytes. */
   regressions: Regression[];
   /** One entry for each service and profile type that was to be examined. */
@@ -816,6 +955,8 @@ export interface RegressionReport {
   /** The measures that services send, and for which there is no search. */
   unexaminedTypes?: UnexaminedType[];
   untilMs: number;
+  /** Sentences about parameters that may not have the intended effect, such as a `version` that is a moved tag. */
+  warnings?: string[];
 }
 
 /** `accepted`: A user has accepted the regression as the new normal. */
@@ -829,6 +970,21 @@ export type RegressionState = 'open' | 'resolved' | 'accepted';
  * `inexact-clock`: The profiler also counts the waiting for a core.
  */
 export type RequestVerdict = 'cost-more' | 'other-traffic' | 'less-traffic' | 'warm-up' | 'inexact-clock';
+
+/**
+ * `passes`: There is enough data, and no regression in it.
+ * `fails`: There is a regression.
+ * `partial`: Regressions may be missing. A later request can have a result.
+ * `too-little-data`: There is too little data to tell. A later request can have a result.
+ */
+export type RolloutOutcome = 'passes' | 'fails' | 'partial' | 'too-little-data';
+
+/** The answer whether [a rollout](findings.md#rollouts) may go on. */
+export interface RolloutResult {
+  outcome: RolloutOutcome;
+  /** The reason for the outcome, in words. */
+  text: string;
+}
 
 export interface RowCost {
   /** The cost of the stacks that end in the code of the row. */
@@ -887,7 +1043,7 @@ export interface SideSummary {
   runSeconds?: number;
   /** The plain sum of the samples. */
   sum: number;
-  /** The rate or level of all instances together. */
+  /** The rate or level of all instances together. Like `instances`, it leaves out the minutes of a [rollout](findings.md#totals-of-versions). */
   value: number;
 }
 
@@ -1086,6 +1242,8 @@ export interface TrackedRegression {
   summary: string;
   /** `topic`, `size`, `headline` and `cause` are missing if a version up to 0.5 has made the finding. */
   topic?: Topic;
+  /** `requests` in words. */
+  traffic?: TrafficLine[];
   /** The version that brought the regression. It is absent if no deploy did. */
   version?: string;
   /** The label that names the versions of the service. */
@@ -1114,6 +1272,13 @@ export interface TrafficChange {
   knowsEndpoints: boolean;
   /** The figures lack this many minutes of both sides, in which the counts do not fit the profiles. */
   leftOutMinutes?: number;
+}
+
+/** A statement about the requests, such as `requests +1 %; cost of each +49 %`. */
+export interface TrafficLine {
+  /** The subject of the statement, if it is about an endpoint. `text` then follows it, as in `has 40 % more requests`. */
+  endpoint?: string;
+  text: string;
 }
 
 export interface UnexaminedType {
