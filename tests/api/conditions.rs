@@ -112,7 +112,8 @@ fn a_bad_gate_gets_400_with_its_fault() {
     ] {
         let body = request(&past, fields).to_string();
         let (status, text) = client.post("/api/v1/compare", "application/json", &[], body.as_bytes()).unwrap();
-        assert!(status == 400 && text.contains(words), "{words}: {status} {text}");
+        let error: Value = serde_json::from_str(&text).unwrap();
+        assert!(status == 400 && error["message"].as_str().unwrap().contains(words), "{words}: {status} {text}");
     }
     for (parameters, words) in [
         ("gate=yes", "use true or false"),

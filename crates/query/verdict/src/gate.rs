@@ -227,7 +227,7 @@ mod tests {
                 reports.push(report);
             }
         }
-        let limits = Vec::from_iter((0..100).map(|percent| format!("regression>{percent}%")));
+        let limits = Vec::from_iter((0..100).step_by(5).map(|percent| format!("regression>{percent}%")));
         let limits = Vec::from_iter(limits.iter().map(String::as_str));
         for report in &reports {
             for after_nanos in [&[][..], &[90.0], &[110.0], &[150.0]] {

@@ -21,6 +21,7 @@ use flamestore_report::{Report, RowKind, signed};
 use super::doubts;
 use super::results::{self, path, slower_names, slower_rows};
 use crate::answer::kind_words;
+use crate::traffic::all_requests::MIN_CHANGE;
 
 /// If one function has all of a growth, `cost` and `slower` differ by less than this, and the function is named.
 const ROUNDING_PERCENT: f64 = 1e-6;
@@ -158,7 +159,8 @@ fn remark_on_requests(condition: &Condition, report: &Report) -> String {
     if percent <= condition.number {
         return String::new();
     }
-    format!("; requests cost {percent:.0} % more, which a machine can cause: that fails only from 20 %")
+    let failing = 100.0 * MIN_CHANGE;
+    format!("; requests cost {percent:.0} % more, which a machine can cause: that fails only from {failing:.0} %")
 }
 
 #[cfg(test)]
