@@ -36,7 +36,7 @@ pub struct CauseSite<F> {
     pub call: Option<F>,
     /// The function directly above the cause, if one of the two may be own code of unknown origin.
     pub parent: Option<F>,
-    /// Set if most of the change is work of the runtime.
+    /// The kind of the runtime's work that has more of the change than the program and than any other kind.
     pub work: Option<RuntimeWork>,
 }
 

@@ -27,7 +27,7 @@ pub(crate) use split::{Split, Splits};
 
 /// The intended probability that a comparison of equal programs names any cause. With 100 keys, it needs a z-score of 3.9.
 const FALSE_ALARMS: f64 = 0.01;
-/// A key with fewer samples cannot reach the threshold, so it does not count as a test. Otherwise thousands of stacks with
+/// A key with fewer samples hardly ever reaches the threshold, so it does not count as a test. Otherwise thousands of stacks with
 /// one sample would raise the threshold for all others.
 const MIN_TESTED_SAMPLES: f64 = 10.0;
 /// Compilers and runtimes make processes of equal code differ by less than this part of the baseline. A function that

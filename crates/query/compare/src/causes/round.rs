@@ -2,8 +2,8 @@
 //!
 //! The key with the highest score wins. Three rules decide what scores cannot:
 //!
-//! - If some stacks grew against the others, these shrank against them. Stacks that have kept their cost are the
-//!   *reference*, and are never the cause.
+//! - If some stacks grew against the others, these shrank against them. If one of the two has kept its cost, it can be
+//!   the *reference*, which is no cause. [`Round::is_reference`] has the conditions.
 //! - If the best growth and the best saving tie, the costs decide between them.
 //! - Keys with the same stacks, as in a chain of calls, have the same score. Their position decides.
 //!
@@ -34,7 +34,7 @@ const MIN_REFERENCE: f64 = 0.15;
 pub(super) struct Round<'a> {
     search: &'a Search<'a>,
     input: &'a Input<'a>,
-    /// The factor on the noise of each key.
+    /// The factor on the noise of each key. It is 1, except in the extra round of a [changed run](super::changed_run).
     noise_factor: f64,
     /// The keys whose change is beyond sampling noise. It can still be within the variation of the key.
     pub(super) candidates: Vec<Candidate>,
@@ -102,8 +102,8 @@ impl<'a> Round<'a> {
     ///
     /// - New and vanished stacks are never the reference.
     /// - In two runs, stacks of any size are, if the cost of the rest has changed grossly, and more than theirs.
-    /// - Otherwise they must be the majority, and have kept their cost far better than the rest.
-    /// - Many stacks that are nearly the whole program are the reference, unless the few others have kept their cost.
+    /// - Otherwise they must be the majority, and the cost of the rest must have changed grossly, and far more than theirs.
+    ///   A rest below [`MIN_REFERENCE`] that is concentrated in fewer stacks only needs a cost that is not steady.
     fn is_reference(&self, candidate: &Candidate) -> bool {
         let Candidate { set, rest, .. } = *candidate;
         if set.has_empty_side() {
