@@ -204,7 +204,8 @@ mod tests {
                 exemplar: None,
             };
             let mut all = quantities(minutes(12), Vec::new());
-            all.total.points = (0..12).map(|minute| step(minute, 30.0)).collect();
+            all.total.points =
+                (0..12).map(|minute| step(minute, if minute < 3 * length { 40.0 } else { 30.0 })).collect();
             for endpoint in 0..3 {
                 let mut series = group("span_name", &endpoint.to_string(), Summary { share: 0.3, ..minutes(12) });
                 let has_spike = |minute| length > 0 && minute / length == endpoint;
