@@ -3245,6 +3245,7 @@ components:
         groupBy: { type: array, items: { type: string } }
         step: { type: number }
         limit: { type: integer }
+        outliers: { type: boolean }
     querier.v1.Level:
       type: object
       properties:
@@ -3269,6 +3270,14 @@ components:
         title: { type: string }
         namesType: { type: boolean }
         text: { type: string }
+    querier.v1.QuantityOutlier:
+      type: object
+      properties:
+        label: { type: string }
+        name: { type: string }
+        factor: { type: number }
+        start: { type: [string, integer], format: int64 }
+        end: { type: [string, integer], format: int64 }
     querier.v1.QuantityPoint:
       type: object
       properties:
@@ -3283,6 +3292,7 @@ components:
         labels: { type: array, items: { $ref: "#/components/schemas/types.v1.LabelPair" } }
         summary: { $ref: "#/components/schemas/querier.v1.QuantitySummary" }
         points: { type: array, items: { $ref: "#/components/schemas/querier.v1.QuantityPoint" } }
+        latest: { type: number }
     querier.v1.QuantitySummary:
       type: object
       properties:
@@ -3437,6 +3447,8 @@ components:
         profileIdSelector: { type: array, items: { type: string } }
         spanSelector: { type: array, items: { type: string } }
         traceIdSelector: { type: array, items: { type: string } }
+        latest: { type: boolean }
+        outliers: { type: boolean }
     querier.v1.SelectQuantitiesResponse:
       type: object
       properties:
@@ -3446,6 +3458,7 @@ components:
         totalGroups: { type: [string, integer], format: int64 }
         rest: { $ref: "#/components/schemas/querier.v1.QuantitySeries" }
         isEstimate: { type: boolean }
+        outliers: { type: array, items: { $ref: "#/components/schemas/querier.v1.QuantityOutlier" } }
     querier.v1.SelectSeriesRequest:
       type: object
       properties:
@@ -3483,6 +3496,7 @@ components:
         scalePerInstance: { type: number }
         weightError: { type: number }
         groups: { type: array, items: { $ref: "#/components/schemas/querier.v1.QuantitySeries" } }
+        outliers: { type: array, items: { $ref: "#/components/schemas/querier.v1.QuantityOutlier" } }
     settings.v1.DeleteRecordingRuleRequest:
       type: object
       properties:
