@@ -196,7 +196,7 @@ test('a click on a function keeps the baseline and shows which caller grew', asy
 test('one more sample, a new name and doubled load are no regressions', async ({ page, server }) => {
   const stacks = (name: string, n: number, rest: number) => `main;${name} ${n}\nmain;parse 300\nmain;rest ${rest}`;
   for (const [service, before, after, count, verdict] of [
-    ['sample', stacks('rare', 1, 699), stacks('rare', 2, 698), 1, 'no function changed beyond noise'],
+    ['sample', stacks('rare', 1, 699), stacks('rare', 2, 698), 1, 'no function stands out'],
     ['load', stacks('a', 100, 600), 'main;a 200\nmain;parse 600\nmain;rest 1200', 30, 'most functions grew alike'],
     ['rename', stacks('oldName', 100, 600), stacks('newName', 100, 600), 30, 'no function changed beyond noise'],
   ] as const) {

@@ -41,10 +41,10 @@ function deploy(podsAfter: number, after: string): Scene['fill'] {
     send(server, pods(service, 1, 4, T0, work(1)), pods(service, 2, podsAfter, T0 + SIDE, after));
 }
 
-/** One of four pods is replaced every two minutes, and the new version has only four minutes with all its pods. */
+/** One of four pods is replaced each minute. With these minutes, the total would grow by only 5 %. */
 function rollOut(server: Server, service: string) {
   const pod = (i: number) => {
-    const replaced = SIDE + 2 * i * MINUTE;
+    const replaced = SIDE + i * MINUTE;
     return [
       ...every(MINUTE, T0, replaced, `${service}.cpu{version=1,pod=old-${i}}`, work(1)),
       ...every(MINUTE, T0 + replaced, 30 * MINUTE - replaced, `${service}.cpu{version=2,pod=new-${i}}`, work(1, 0.15)),
