@@ -78,7 +78,7 @@ impl CompareRequest {
     }
 }
 
-/// What the trees of both sides give.
+/// The results of reading the trees of both sides.
 struct AddedTrees {
     stacks: Stacks,
     labels: TreeLabels,

@@ -97,7 +97,7 @@ pub(crate) struct Causes {
     pub(crate) functions: ByFunction<FunctionResult>,
 }
 
-/// What the search has found out about a function, which need not be a cause.
+/// The result of the search for a function, which need not be a cause.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct FunctionResult {
     /// The values of those of its stacks that causes explain.

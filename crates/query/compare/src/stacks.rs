@@ -23,7 +23,7 @@ pub(crate) struct Stacks {
     index: ChildIndex,
 }
 
-/// What becomes of a node when a tree is [rebuilt](Stacks::rebuilt).
+/// The treatment of a node when a tree is [rebuilt](Stacks::rebuilt).
 pub(crate) enum NewNode {
     /// It stays a node, with this function.
     Of(FunctionId),

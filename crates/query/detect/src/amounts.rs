@@ -61,7 +61,7 @@ pub(crate) struct Rise<'a> {
     after: HistoryScope,
     since_ms: i64,
     ended_ms: Option<i64>,
-    /// What a place needs for a finding.
+    /// The conditions that a place must meet for a finding.
     min_rise: MinRise,
 }
 

@@ -44,7 +44,7 @@ const FURTHER_INSTANCES: usize = 2;
 /// Maximum number of points by which an instance is ranked.
 const RANKED_POINTS: i64 = 200;
 
-/// What a search counts as a leak.
+/// The conditions under which a search reports a leak.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Criteria {
     /// The length of a life, unless it grows fast.

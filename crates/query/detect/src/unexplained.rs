@@ -31,8 +31,8 @@ fn candidate(fleet: &Fleet, deploy: &Deploy, is_latest: bool) -> Option<Finding>
     let Sides { before: old, after: new } = deploy.spans(fleet);
     let contrast = &deploy.contrast;
     let load = contrast.windows.after.load;
-    let explained = deploy.taken_over;
-    let change = contrast.cost_ratio() / (1.0 + explained) - 1.0;
+    let taken_over = deploy.taken_over;
+    let change = contrast.cost_ratio() / (1.0 + taken_over) - 1.0;
     let sampling_error = (1.0 / contrast.shares.before.samples + 1.0 / contrast.shares.after.samples).sqrt();
     let possible_change = if is_latest { change.max(MIN_CHANGE_OF_ALL) } else { change };
     let has_grown = possible_change.is_finite()
@@ -53,7 +53,7 @@ fn candidate(fleet: &Fleet, deploy: &Deploy, is_latest: bool) -> Option<Finding>
             before: ShareEstimate { share: 1.0, error: 1.96 * sampling_error },
             after: ShareEstimate { share: 1.0, error: 0.0 },
         },
-        measured: Some(MeasuredChange::new(explained, 0.0, 0.0, explained)),
+        measured: Some(MeasuredChange::new(taken_over, 0.0, 0.0, taken_over)),
         cost: load.mean(),
         instances: InstanceCount { affected: count(load.instances()), total: count(all.instances()) },
         scopes: contrast.scopes(),

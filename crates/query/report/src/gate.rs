@@ -38,7 +38,7 @@ pub struct FileFacts {
 pub struct ConditionResult {
     pub condition: String,
     pub outcome: Outcome,
-    /// What was measured, in words.
+    /// The measurement, in words.
     pub text: String,
     /// The functions or benchmarks for which the condition is true, the largest change first. `total` means the whole profile.
     pub found: Vec<String>,

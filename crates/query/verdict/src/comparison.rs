@@ -48,7 +48,7 @@ pub struct Stacks {
     pub benchmark: Option<Benchmark>,
 }
 
-/// What the stacks of a comparison do not show.
+/// The facts about a comparison that its stacks do not show.
 #[derive(Clone, Copy)]
 pub struct Facts<'a> {
     pub profile_type: &'a ProfileType,

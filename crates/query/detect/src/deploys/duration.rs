@@ -25,7 +25,7 @@ struct AffectedSpans<'a> {
     has_moved: bool,
 }
 
-/// What a later deploy does to a regression.
+/// The effect of a later deploy on a regression.
 enum Outcome {
     Kept,
     Moved,

@@ -100,7 +100,7 @@ struct Total {
     noise: f64,
     /// The smallest growth that is clear.
     clear: f64,
-    /// What the slower functions add together.
+    /// The growth of the slower functions together.
     of_slower: f64,
 }
 

@@ -12,7 +12,7 @@ use flamestore_report::traffic::RequestVerdict;
 
 use super::requests::TrafficRemark;
 
-/// What has happened in an examination.
+/// The events of an examination.
 pub struct Examination<'a> {
     pub method: Method,
     pub sufficiency: Sufficiency,
