@@ -18,12 +18,13 @@ const MIN_KEPT_SHAPE: f64 = 0.9;
 
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Site {
-    /// The nearest own code above most of the growth, unless the function is own code itself. If there is none, and the
-    /// library of the function or of its direct caller is unknown, it is that caller.
+    /// The nearest own code above the function. If the stacks disagree, the answer with the largest part of the growth
+    /// wins, even with less than half, and "none" is an answer too. If there is none, and the library of the function
+    /// or of its direct caller is unknown, it is that caller. Own code and work of the runtime have no caller.
     pub(crate) caller: Option<String>,
     /// The function of a library that the own code calls.
     pub(crate) call: Option<String>,
-    /// Set if most of the growth is work of the runtime.
+    /// The kind of the runtime's work that has more of the growth than the program and than any other kind.
     pub(crate) work: Option<RuntimeWork>,
     /// The share of the second side that is within the function, in code that the first side lacks.
     pub(crate) new_share: f64,

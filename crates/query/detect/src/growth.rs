@@ -8,6 +8,14 @@
 //!
 //! A restart frees the memory and ends nothing. If versions 2 and 3 leak and 1 and 4 do not, the finding names 2, and
 //! ends with the last process of 3.
+//!
+//! Two kinds of leaks give no finding:
+//!
+//! - The leak is a *part* of another finding. A *common caller* is a function whose callees leak together, and its
+//!   parts are the functions whose growth counts as its own.
+//! - The leak follows the load: the levels of the whole service show that its function gives the memory back.
+//!
+//! A *span* is a time in which one version ran without a break.
 
 use std::collections::BTreeSet;
 
@@ -93,14 +101,15 @@ async fn finding<H: History>(
     Ok(Some(finding))
 }
 
-/// One process can show a part of a leak whose common caller another one shows. A leak of more than twice the
-/// cost of that caller is no such part.
+/// Returns whether the finding of a common caller already covers a leak. One process can show the leak at that caller,
+/// and another one at a callee. A leak that grows by more than twice the cost of the finding is not covered.
 fn is_part_of(leak: &Leak, caller: &Finding, processes: &[Process]) -> bool {
     let mut with_caller = processes.iter().filter(|it| it.common_caller.as_ref() == Some(&caller.function));
     leak.ramp.growth() <= 2.0 * caller.cost && with_caller.any(|process| process.parts.contains(&leak.function))
 }
 
-/// A process that ran for only a part of the time may have seen only rising load. The whole service shows the fall too.
+/// Drops the leaks whose memory the whole service gives back. This is tested only if one of their processes missed more
+/// than an hour of the time, because such a process may have seen the load rise but not fall.
 async fn drop_those_of_load<H: History>(
     history: &H,
     fleet: &Fleet,

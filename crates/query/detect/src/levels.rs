@@ -2,6 +2,9 @@
 //!
 //! A time is divided into up to 20 cells. The tree of a cell gives the shares of the places, and the timeline gives the
 //! level of an instance: a place with 25 % of the tree holds 100 MiB if an instance has 400.
+//!
+//! A `common_caller` is a function whose callees leak together, though each may grow too little to be found. If a read
+//! names one, that function is the place of all stacks that pass through it.
 
 use flamestore_flamegraph::Tree;
 use flamestore_model::time::MINUTE_MS;
@@ -76,8 +79,9 @@ impl GaugeReadings {
         common_caller: Option<&str>,
         processes: &[Cells<'_>],
     ) -> Result<Vec<GaugeReadings>, H::Error> {
-        // The latest cell is read first. The first tree decides the main package, and a leaking one may be the largest
-        // only at the end.
+        // The latest cell is read first, because the first tree decides the main package for all trees. That package
+        // tells own code from dependencies where only names show it. It is the one that is named like the service, or
+        // else the largest, and a leaking package may be the largest only at the end.
         let mut scopes = Vec::new();
         let mut owners = Vec::new();
         for (at, cells) in processes.iter().enumerate() {

@@ -12,7 +12,7 @@ use flamestore_flamegraph::quantity::QuantitySeries;
 use flamestore_model::senders::PROCESS_LABELS;
 use flamestore_model::time::MINUTE_MS;
 
-/// Maximum number of groups that are examined. The largest ones are.
+/// Maximum number of groups that are examined. The smaller groups beyond it are left out.
 pub const MAX_INSTANCES: usize = 40;
 /// A pod that needs 10 % more is no outlier, however steady that is.
 const MIN_FACTOR: f64 = 1.2;
@@ -22,7 +22,7 @@ const MIN_OTHERS: usize = 2;
 const MIN_STEPS: usize = 3;
 /// The excess must be so many standard errors. A pod with one spike has about one.
 const MIN_ERRORS: f64 = 4.0;
-/// Outliers that end within this time of the end of the data still run.
+/// Outliers are sorted by how long before the latest outlier they end, in whole multiples of this time.
 const SAME_END_MS: i64 = 2 * MINUTE_MS;
 
 #[derive(Debug, Clone, PartialEq)]

@@ -16,7 +16,7 @@ pub(super) struct Usual {
     pub(super) share: f64,
     /// The mean deviation from that share.
     pub(super) deviation: f64,
-    /// The number of the latest windows that were above it.
+    /// The number of the latest windows in a row that were clearly above the usual share.
     pub(super) windows_above: u8,
 }
 
@@ -44,7 +44,7 @@ impl Remembered {
     }
 }
 
-/// Returns the functions that are worth remembering.
+/// Returns the functions to remember: those with the largest shares, callees included. Equal shares count once.
 pub(super) fn largest_functions(window: &FunctionShares) -> Vec<(Key, f64)> {
     let mut shares: Vec<(Key, f64)> = window.iter().filter(|(key, _)| key.is_total()).collect();
     shares.sort_by(|(_, a), (_, b)| b.total_cmp(a));

@@ -98,7 +98,8 @@ struct Total {
     title: &'static str,
     change: f64,
     noise: f64,
-    /// The smallest growth that is clear.
+    /// The smallest growth that is clear: the larger of the noise and [`MAX_MACHINE_CHANGE`], or the noise alone for
+    /// allocated bytes.
     clear: f64,
     /// The growth of the slower functions together.
     of_slower: f64,
@@ -108,6 +109,7 @@ impl Total {
     fn of(report: &Report) -> Total {
         let of_all = report.total_change.unwrap_or(0.0);
         let (title, change) = match &report.requests {
+            // These are two heaps. Only their files show that they are of runs.
             _ if !report.is_of_runs() => ("total", of_all),
             Some(requests) => ("cost of each", (1.0 + of_all) / (1.0 + requests.change) - 1.0),
             None => ("whole run", of_all),
