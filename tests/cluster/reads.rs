@@ -131,8 +131,9 @@ fn a_cluster_gives_the_answers_of_one_process_with_few_reads() {
         // The ingester is also asked for the times of the profiles that a side does not select, for sides and cause.
         assert!(reads[..GATEWAYS].iter().all(|reads| *reads <= 8) && reads[GATEWAYS] <= 10, "{reads:?}");
     }
-    for name in ["flame graph", "quantities", "arrow"] {
-        assert_eq!(cluster.reads_of(name), vec![1; GATEWAYS + 1], "{name}");
+    // These services are nearly idle, so their quantities also need their profile types, to tell whether they are in Go.
+    for (name, reads) in [("flame graph", 1), ("quantities", 2), ("arrow", 1)] {
+        assert_eq!(cluster.reads_of(name), vec![reads; GATEWAYS + 1], "{name}");
     }
     // One for each request, and one of each querier every 5 s.
     let checks = cluster.index_checks() - checks;

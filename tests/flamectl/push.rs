@@ -195,7 +195,8 @@ fn a_heap_file_does_not_silently_repeat_what_another_ingester_has_stored() {
     let dir = tempfile::tempdir().unwrap();
     let mut flags = shared_directory(dir.path());
     flags.push("-auth.multitenancy-enabled=true".into());
-    let mut members = vec![Member::start("all-0", "all", &flags, &[])];
+    let mut members = vec![Member::start("front-0", "distributor,query-frontend,querier,store-gateway", &flags, &[])];
+    members.push(Member::start("ingester-0", "ingester", &flags, &members));
     let url = format!("http://{}", members[0].server.http());
     let client = members[0].server.client();
     // A second ingester gets about half of the tenants.
@@ -211,7 +212,7 @@ fn a_heap_file_does_not_silently_repeat_what_another_ingester_has_stored() {
     push_all(1, 1000, "now-50m");
     members.push(Member::start("ingester-1", "ingester", &flags, &members));
     push_all(2, 1060, "now-40m");
-    members[1].server.stop();
+    members[2].server.stop();
     push_all(1, 1100, "now-10m");
 
     let mut moved = 0;

@@ -97,7 +97,8 @@ impl Condition {
         let amount = amount.trim();
         let end = amount.rfind(|c: char| c.is_ascii_digit()).map_or(0, |last| last + 1);
         let (number, unit) = amount.split_at(end);
-        let number = number.parse::<f64>().map_err(|_| wrong(&format!("{amount:?} is not a number with a unit")))?;
+        let number = number.parse::<f64>().ok().filter(|number| number.is_finite());
+        let number = number.ok_or_else(|| wrong(&format!("{amount:?} is not a number with a unit")))?;
         let unit = match unit.trim() {
             "%" => Unit::Percent,
             "pp" => Unit::Points,

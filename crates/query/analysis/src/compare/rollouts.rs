@@ -5,7 +5,7 @@ use flamestore_contract::Query;
 use flamestore_flamegraph::quantity::{QuantityOptions, QuantitySeries};
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, Matcher, Selector, TimeRange};
-use flamestore_verdict::comparison::rollout::{Total, may_have_rollout, total_outside};
+use flamestore_verdict::comparison::rollout::{Total, total_outside};
 
 use super::CompareRequest;
 use super::parts::{Parts, step_ms};
@@ -30,7 +30,7 @@ impl Session {
     async fn total_outside_rollouts(&self, side: &Parts, wanted: &CheckedSelect) -> Result<Option<Total>, Fault> {
         let (Some(range), Some(quantities)) = (side.range, &side.quantities) else { return Ok(None) };
         let service = &side.facts.labels.service;
-        if service.is_empty() || !may_have_rollout(&quantities.total.points) {
+        if service.is_empty() {
             return Ok(None);
         }
         let others = self.other_versions(wanted, service, range).await?;

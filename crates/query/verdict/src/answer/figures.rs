@@ -14,6 +14,9 @@ use flamestore_report::{MAX_INSTANCE_RATIO, Report, signed};
 use super::conclusion::Direction;
 use super::{is_scaled, profile_type};
 
+/// Scaling makes the cost of an instance very noisy, but not the total. So a total of +15 % leads beside a noise of 30 %.
+const MAX_EVENED_OUT: f64 = 0.05;
+
 /// Returns up to two figures, the leading one first.
 pub(super) fn in_order(report: &Report, are_runs: bool) -> Vec<Figure> {
     let Some(instance) = of_instance(report) else { return Vec::new() };
@@ -35,7 +38,7 @@ fn has_one_instance(report: &Report) -> bool {
 fn only_instance_agrees(report: &Report, instance: &Figure, total: &Figure) -> bool {
     let Some(direction) = Direction::of_conclusion(report) else { return false };
     // If half the pods cost twice as much, the sign of the total is chance.
-    let is_evened_out = is_scaled(report) && total.change.abs() <= report.noise;
+    let is_evened_out = is_scaled(report) && total.change.abs() <= report.noise.min(MAX_EVENED_OUT);
     direction.is_that_of(instance) && (!direction.is_that_of(total) || is_evened_out)
 }
 

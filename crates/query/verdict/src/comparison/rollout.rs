@@ -11,6 +11,8 @@
 //! - A *predecessor* ran when the side began, and has ended. The side counts once it has as many instances as around that end.
 //! - A *successor* began later, and ran when the side ended. The side counts while it has as many instances as around that start.
 //!
+//! In a blue/green deploy, both versions have all their pods for a while, and share the load. Those minutes are left out too.
+//!
 //! Steps are left out only if that other version had the pods that they lack. So a version that is scaled up or down keeps all its
 //! minutes, also beside a lasting canary or a stuck pod of an old version.
 
@@ -39,12 +41,6 @@ pub struct Total {
     pub instances: f64,
 }
 
-/// Returns whether the first or the last step lacks some instances. Otherwise the other versions need not be read.
-pub fn may_have_rollout(steps: &[QuantityPoint]) -> bool {
-    let most = most_instances(steps.iter());
-    [steps.first(), steps.last()].into_iter().flatten().any(|step| !is_whole(step, most))
-}
-
 /// Returns the total of a side without the steps of its rollouts, or `None` if it has no such steps. `other_versions` are those of
 /// the same service, in the same steps.
 pub fn total_outside(side: &QuantitySeries, step_ms: i64, other_versions: &[QuantitySeries]) -> Option<Total> {
@@ -68,7 +64,8 @@ fn first_whole_step(side: &QuantitySeries, other: &QuantitySeries, step_ms: i64)
         return None;
     }
     let whole = instances_around(&side.points, step_ms, other.summary.last_ms);
-    let first = side.points.iter().position(|step| is_whole(step, whole))?;
+    let shared_until_ms = shared_times_ms(other, whole).max().unwrap_or(i64::MIN);
+    let first = side.points.iter().position(|step| is_whole(step, whole) && step.time_ms > shared_until_ms)?;
     has_lacking_pods(other, &side.points[..first], whole).then_some(first)
 }
 
@@ -78,8 +75,14 @@ fn last_whole_step(side: &QuantitySeries, other: &QuantitySeries, step_ms: i64) 
         return None;
     }
     let whole = instances_around(&side.points, step_ms, other.summary.first_ms);
-    let last = side.points.iter().rposition(|step| is_whole(step, whole))?;
+    let shared_from_ms = shared_times_ms(other, whole).min().unwrap_or(i64::MAX);
+    let last = side.points.iter().rposition(|step| is_whole(step, whole) && step.time_ms < shared_from_ms)?;
     has_lacking_pods(other, &side.points[last + 1..], whole).then_some(last)
+}
+
+/// Returns the steps in which the other version has so many pods that it takes much of the load.
+fn shared_times_ms(other: &QuantitySeries, whole: f64) -> impl Iterator<Item = i64> {
+    other.points.iter().filter(move |step| step.instances >= MIN_PART_OF_INSTANCES * whole).map(|step| step.time_ms)
 }
 
 /// The last steps can lack the pods whose newest profile has not arrived. That would lower the mean of a young version.
@@ -170,6 +173,18 @@ mod tests {
     }
 
     #[test]
+    fn the_minutes_in_which_blue_and_green_share_the_load_are_left_out() {
+        let mut blue = digits("44444");
+        let mut green = digits("   44444");
+        for step in blue.points[3..].iter_mut().chain(&mut green.points[..2]) {
+            step.value /= 2.0;
+        }
+        let whole = Some(Total { value: 40.0, instances: 4.0 });
+        assert_eq!(total_outside(&blue, MINUTE_MS, std::slice::from_ref(&green)), whole);
+        assert_eq!(total_outside(&green, MINUTE_MS, &[blue]), whole);
+    }
+
+    #[test]
     fn scaling_is_no_rollout() {
         assert_eq!(instances("22224444", &[]), None);
         assert_eq!(instances("  2222244444", &["22"]), None, "after a deploy of all pods at once");
@@ -205,8 +220,6 @@ mod tests {
     #[test]
     fn a_step_that_lacks_a_part_of_a_pod_is_left_out() {
         let new = version(&[0.0, 1.0, 2.5, 3.0, 3.0, 2.8]);
-        assert!(may_have_rollout(&new.points));
-        assert!(!may_have_rollout(&digits("3323").points));
         let total = total_outside(&new, MINUTE_MS, &[digits("321")]);
         assert_eq!(total, Some(Total { value: 30.0, instances: 3.0 }));
     }
