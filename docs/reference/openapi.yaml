@@ -2323,7 +2323,7 @@ components:
         doubt: { $ref: "#/components/schemas/Doubt", description: "Present if the outcome is `undecided`." }
         found: { type: array, items: { type: string }, description: "The functions or benchmarks for which the condition is true, the largest change first. `total` means the whole profile." }
         outcome: { $ref: "#/components/schemas/ConditionOutcome" }
-        text: { type: string, description: "What was measured, in words." }
+        text: { type: string, description: "The measurement, in words." }
     ConfiningLabel:
       type: object
       required: [name, value]

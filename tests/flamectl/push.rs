@@ -195,10 +195,10 @@ fn a_heap_file_does_not_silently_repeat_what_another_ingester_has_stored() {
     let dir = tempfile::tempdir().unwrap();
     let mut flags = shared_directory(dir.path());
     flags.push("-auth.multitenancy-enabled=true".into());
-    let mut members = vec![Member::start("front-0", "distributor,query-frontend,querier,store-gateway", &flags, &[])];
-    members.push(Member::start("ingester-0", "ingester", &flags, &members));
-    let url = format!("http://{}", members[0].server.http());
-    let client = members[0].server.client();
+    let mut members = vec![Member::start("ingester-0", "ingester", &flags, &[])];
+    members.push(Member::start("front-0", "distributor,query-frontend,querier,store-gateway", &flags, &members));
+    let url = format!("http://{}", members[1].server.http());
+    let client = members[1].server.client();
     // A second ingester gets about half of the tenants.
     let tenants = Vec::from_iter((0..20).map(|n| format!("tenant-{n}")));
     let push_all = |ingesters: u32, kib: i64, from: &str| {

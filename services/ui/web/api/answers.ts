@@ -395,7 +395,7 @@ export interface ConditionResult {
   /** The functions or benchmarks for which the condition is true, the largest change first. `total` means the whole profile. */
   found: string[];
   outcome: ConditionOutcome;
-  /** What was measured, in words. */
+  /** The measurement, in words. */
   text: string;
 }
 

@@ -49,7 +49,7 @@ fn lead(report: Report) -> String {
 fn the_total_leads_if_there_are_several_instances() {
     assert_eq!(lead(deploy(4.0, 4.0, 1.0, 0.15)), "total +15.0%: 4.00 cores → 4.60 cores");
     assert_eq!(lead(deploy(2.0, 4.0, 1.0, 0.0)), "total +100.0%: 2.00 cores → 4.00 cores, 2 → 4 instances");
-    let scaled_down = Report { noise: 0.3, ..deploy(4.0, 3.0, 4.0 / 3.0, 0.15) };
+    let scaled_down = Report { noise: 0.3, ..deploy(4.0, 3.0, 4.0 / 3.0, 0.2) };
     assert_eq!(lead(scaled_down), "total +15.0%: 4.00 cores → 4.60 cores, 4 → 3 instances");
     assert_eq!(lead(deploy(1.0, 1.02, 1.0, 0.15)), "cost per instance +15.0% (noise ±1.0%)");
 }
