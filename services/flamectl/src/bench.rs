@@ -21,7 +21,7 @@ use std::time::Duration;
 
 use clap::{Args, ColorChoice};
 use flamestore_clock::{Clock, SystemClock};
-use flamestore_report::condition::Condition;
+use flamestore_report::condition::GateCondition;
 use indicatif::ProgressBar;
 
 use crate::diff::{self, SameWork, verdict};
@@ -74,8 +74,8 @@ pub(crate) struct Bench {
     ///
     /// `regression`, `cost` and `total` test the measured time of the command, or of each benchmark. The other conditions of
     /// `diff` test the profiles.
-    #[arg(long, value_name = "CONDITION", value_parser = Condition::parse)]
-    fail_if: Vec<Condition>,
+    #[arg(long, value_name = "CONDITION", value_parser = GateCondition::parse)]
+    fail_if: Vec<GateCondition>,
 
     /// Runs of each side that do not count.
     #[arg(long, value_name = "RUNS", default_value_t = 1)]

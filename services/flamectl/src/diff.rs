@@ -9,8 +9,8 @@ use flamestore_model::frame::may_be_label;
 use flamestore_model::measure::Measure;
 use flamestore_model::query_text::sides;
 use flamestore_model::{MillisRange, Missing, Selector};
-use flamestore_report::answer::Answer;
-use flamestore_report::condition::{Condition, Unit};
+use flamestore_report::answer::ComparisonAnswer;
+use flamestore_report::condition::{GateCondition, LimitUnit};
 use flamestore_report::{Report, SideSummary, Warning};
 
 use crate::answer::Functions;
@@ -95,8 +95,8 @@ pub(crate) struct Diff {
     /// Exit with 1 if this condition is true, such as 'regression>5%' or 'main.work self>5pp'. Can be repeated.
     ///
     /// The grammar is at the end of this help.
-    #[arg(long, value_name = "CONDITION", value_parser = Condition::parse)]
-    fail_if: Vec<Condition>,
+    #[arg(long, value_name = "CONDITION", value_parser = GateCondition::parse)]
+    fail_if: Vec<GateCondition>,
 
     /// Output format. Default: that of the ending of --file, or else table.
     #[arg(long, short, value_enum, value_name = "FORM")]
@@ -170,7 +170,7 @@ impl Compared {
         client: &Client,
         sides: [&Selection; 2],
         weights: Weights,
-        conditions: &[Condition],
+        conditions: &[GateCondition],
         is_for_scripts: bool,
     ) -> Result<Compared, Failure> {
         let mut compared = Compared::fetch(client, sides, weights, Naming::Labels)?;
@@ -230,7 +230,9 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
     }
     let report = match explained::fetch(client, [&left, &right], args.limit, &args.fail_if) {
         // Such a server has no doubts either, so a condition could pass wrongly.
-        Ok(report) if report.answer == Answer::default() => return Err(Failure::new(Exit::Refused, OLDER_SERVER)),
+        Ok(report) if report.answer == ComparisonAnswer::default() => {
+            return Err(Failure::new(Exit::Refused, OLDER_SERVER));
+        }
         Ok(report) if report.change.is_none() => {
             Err(Failure::nothing("a side has no profiles before the end of its range"))
         }
@@ -241,7 +243,7 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
     let needs_sums = right.file.is_some()
         || report.is_err()
         || matches!(form, Form::Sums | Form::Json)
-        || args.fail_if.iter().any(Condition::compares_sums);
+        || args.fail_if.iter().any(GateCondition::compares_sums);
     let weights = if form == Form::Sums || report.is_err() { Weights::Sums } else { Weights::Equal };
     let compared = if needs_sums {
         // Sums include the end of their range, and a profile at that time belongs to the side that starts there.
@@ -356,7 +358,7 @@ impl Diff {
     /// Names the conditions and the output that compare sums of sides that were not profiled equally long.
     fn warn_of_unequal_sums(&self) {
         const WHY: &str = "compares sums, but the sides differ in instances or profiled time";
-        for condition in self.fail_if.iter().filter(|c| c.compares_sums() && c.unit != Unit::Points) {
+        for condition in self.fail_if.iter().filter(|c| c.compares_sums() && c.unit != LimitUnit::Points) {
             note!(
                 "flamectl: warning: '{condition}' {WHY}: that suits a benchmark with a fixed amount of work; for a service, \
                  use 'regression>5%', 'cost>5%' or shares (pp)"

@@ -9,7 +9,7 @@ use flamestore_model::time::HOUR_MS;
 use flamestore_model::{Fault, Matcher, MillisRange};
 use flamestore_report::{Conclusion, CostChange, Report, Row, RowKind, SideSummary, SumLine};
 use flamestore_verdict::complete;
-use flamestore_verdict::gate::Gate;
+use flamestore_verdict::gate::ComparisonGate;
 
 use crate::arguments::Arguments;
 use crate::links::pair;
@@ -31,7 +31,7 @@ impl Toolbox {
         let mut left = self.baseline(arguments, &mut right).await.map_err(|fault| fault.at("baseline"))?;
         let filter = arguments.get("name_filter");
         let search = Search::new(filter.unwrap_or_default(), Vec::new());
-        let gate = Gate::new(arguments.get("condition").map(str::to_owned).as_slice(), None)?;
+        let gate = ComparisonGate::new(arguments.get("condition").map(str::to_owned).as_slice(), None)?;
         gate.check_filter(filter.is_some())?;
         let mut request = CompareRequest {
             left: side(&left),

@@ -18,7 +18,7 @@ use flamestore_tasks::blocking;
 use flamestore_verdict::comparison::benchmarks::Benchmark;
 use flamestore_verdict::comparison::rollout::Total;
 use flamestore_verdict::comparison::side::SideFacts;
-use flamestore_verdict::comparison::{self, Explained, Facts, RowsWanted, Stacks, profiled, runs};
+use flamestore_verdict::comparison::{self, ComparedStacks, Explained, Facts, RowsWanted, profiled, runs};
 use serde::{Deserialize, Serialize};
 
 use crate::confined::{Confined, Grown, containing};
@@ -80,7 +80,7 @@ impl CompareRequest {
 
 /// The results of reading the trees of both sides.
 struct AddedTrees {
-    stacks: Stacks,
+    stacks: ComparedStacks,
     labels: TreeLabels,
     graph: Option<DifferenceGraph>,
 }
@@ -162,7 +162,7 @@ impl Session {
         if let Some(max_nodes) = max_nodes {
             graph = Some(self.graph_of_sides(wholes, sides, with_files.then(|| labels.clone()), max_nodes).await?);
         }
-        Ok(AddedTrees { stacks: Stacks { comparer, sums, benchmark }, labels, graph })
+        Ok(AddedTrees { stacks: ComparedStacks { comparer, sums, benchmark }, labels, graph })
     }
 
     /// Adds the endpoint, the instances and the line of a run or of an anonymous function. These are further reads, so further causes get none.
@@ -202,7 +202,7 @@ fn facts_of(sides: &[Parts; 2]) -> Sides<&SideFacts> {
 }
 
 fn explain(
-    stacks: Stacks,
+    stacks: ComparedStacks,
     sides: &[Parts; 2],
     outside_rollouts: Sides<Option<Total>>,
     counts: &Counts,

@@ -9,7 +9,7 @@ use flamestore_model::labels::names::SPAN_NAME;
 use flamestore_model::{Fault, FrameFilter, Kind, TimeRange, TreeQuery};
 use flamestore_report::regressions::ConfiningLabel;
 use flamestore_verdict::confined::values::{Candidates, ConfiningValues};
-use flamestore_verdict::confined::{Sums, instances};
+use flamestore_verdict::confined::{LabelSums, instances};
 
 use crate::quantities::{finished, quantity_query, without_end};
 use crate::select::CheckedSelect;
@@ -75,16 +75,20 @@ impl Session {
         Ok(Confined { endpoint, instances, label })
     }
 
-    async fn function(&self, grown: &Grown<'_>, side: Side) -> Result<Sums, Fault> {
+    async fn function(&self, grown: &Grown<'_>, side: Side) -> Result<LabelSums, Fault> {
         let query = containing(grown.service(side), grown.function)?;
         let others = grown.other_labels.iter().map(String::as_str);
         self.sums_by(query, others.chain([SPAN_NAME]).chain(grown.instance_label)).await
     }
 
-    pub(crate) async fn sums_by(&self, query: TreeQuery, labels: impl Iterator<Item = &str>) -> Result<Sums, Fault> {
+    pub(crate) async fn sums_by(
+        &self,
+        query: TreeQuery,
+        labels: impl Iterator<Item = &str>,
+    ) -> Result<LabelSums, Fault> {
         let group_by = Vec::from_iter(BTreeSet::from_iter(labels.map(str::to_owned)));
         let query = Query::Points(TreeQuery { group_by: Some(group_by), joins_points: true, ..query });
-        let sums = self.fold(query, Sums::default(), |sums, part| {
+        let sums = self.fold(query, LabelSums::default(), |sums, part| {
             for series in part.points()?.value {
                 sums.add(series.labels, series.points.iter().map(|point| point.total as f64).sum());
             }
@@ -96,7 +100,7 @@ impl Session {
     async fn values_with_growth(
         &self,
         grown: &Grown<'_>,
-        function: &Sides<Sums>,
+        function: &Sides<LabelSums>,
         labels: &[String],
     ) -> Result<ConfiningValues, Fault> {
         let Some(candidates) = Candidates::of(function, labels, grown.old_part) else {

@@ -24,7 +24,7 @@ const ROUNDING_ERROR: f64 = 1e-6;
 
 /// The latest values of the series of some [`Quantities`], in the sample unit.
 #[derive(Debug, Default)]
-pub struct Latest {
+pub struct LatestValues {
     pub total: Option<f64>,
     /// In the order of the listed groups. Empty if none has a value.
     pub groups: Vec<Option<f64>>,
@@ -34,23 +34,23 @@ pub struct Latest {
 
 impl Caller {
     /// `found` is the response to `request`. Rates have no latest value, and neither has a time of which only summaries remain.
-    pub async fn latest(&self, request: QuantitiesRequest, found: &Quantities) -> Result<Latest, Fault> {
+    pub async fn latest(&self, request: QuantitiesRequest, found: &Quantities) -> Result<LatestValues, Fault> {
         let end_ms = found.total.summary.last_ms;
         let start_ms = (end_ms - USUAL_DURATION_MS).max(request.start_ms).max(self.limits.profiles_from_ms());
         if found.kind != QuantityKind::Level || start_ms >= end_ms {
-            return Ok(Latest::default());
+            return Ok(LatestValues::default());
         }
         // The largest groups of the range need not be the largest at its end, so there is no limit.
         let group_by = request.options.group_by;
         let options = QuantityOptions { step_ms: Some(STEP_MS), group_by, ..QuantityOptions::default() };
         let end = self.run(QuantitiesRequest { wanted: request.wanted, start_ms, end_ms, options }).await?;
-        Ok(Latest::of(&found.groups, &end))
+        Ok(LatestValues::of(&found.groups, &end))
     }
 }
 
-impl Latest {
+impl LatestValues {
     /// `end` has the last steps of all groups.
-    fn of(listed: &[QuantitySeries], end: &Quantities) -> Latest {
+    fn of(listed: &[QuantitySeries], end: &Quantities) -> LatestValues {
         let end_ms = end.total.summary.last_ms;
         let mut unlisted = BTreeMap::from_iter(end.groups.iter().map(|group| (&group.labels, group)));
         let mut groups = Vec::new();
@@ -60,7 +60,7 @@ impl Latest {
         }
         let running = unlisted.into_values().filter(|group| !has_stopped(&group.summary, end_ms));
         let rest = running.filter_map(last_complete_value).reduce(|sum, value| sum + value);
-        Latest { total: last_complete_value(&end.total), groups, rest }
+        LatestValues { total: last_complete_value(&end.total), groups, rest }
     }
 }
 

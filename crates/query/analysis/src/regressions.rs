@@ -20,7 +20,7 @@ use flamestore_model::labels::names::SPAN_NAME;
 use flamestore_model::marks::Mark;
 use flamestore_model::{Fault, Selector};
 use flamestore_report::regressions::{CheckStatus, DeployMark, Regression, RegressionReport, ServiceCheck};
-use flamestore_verdict::regressions::status::{Examination, Outcome};
+use flamestore_verdict::regressions::status::{Examination, ExaminationResult};
 use futures::future::try_join_all;
 use serde::{Deserialize, Serialize};
 
@@ -120,7 +120,7 @@ impl Session {
 
         let has_refusals = has_refusals(&history, from_ms, until_ms).await?;
         let partial = has_refusals || !self.report.completeness().is_complete();
-        let Outcome { status, reason, traffic } = Examination {
+        let ExaminationResult { status, reason, traffic } = Examination {
             method: history.measure().method,
             sufficiency,
             has_unread_profiles: self.has_missed_data(),

@@ -9,8 +9,7 @@ use crate::traffic::TrafficLine;
 /// The result of a comparison for people. The texts can change between versions.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-#[schemars(rename = "ComparisonAnswer")]
-pub struct Answer {
+pub struct ComparisonAnswer {
     /// The [figure to show first](findings.md#the-answer). It is absent if a side is empty.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lead: Option<Figure>,
@@ -39,7 +38,7 @@ pub struct Answer {
     pub are_runs: bool,
 }
 
-impl Answer {
+impl ComparisonAnswer {
     /// Returns the figure of all instances, or of the whole run.
     pub fn total(&self) -> Option<&Figure> {
         self.lead.iter().chain(&self.second).find(|figure| figure.basis != Basis::Instance)

@@ -7,7 +7,7 @@ use flamestore_model::marks::{Marks, described};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::answer::Answer;
+use crate::answer::ComparisonAnswer;
 use crate::gate::{ConditionResult, Doubt, IterationChange};
 use crate::graph::DifferenceGraph;
 use crate::model_schemas::{Mark, variants};
@@ -46,7 +46,7 @@ pub struct Report {
     pub concurrent: bool,
     pub verdict: Conclusion,
     #[serde(default)]
-    pub answer: Answer,
+    pub answer: ComparisonAnswer,
     pub warnings: Vec<Warning>,
     /// The number of functions on both sides.
     pub functions: usize,

@@ -6,13 +6,13 @@ use flamestore_model::measure::is_written;
 
 /// A condition for a change.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Condition {
+pub struct GateCondition {
     /// The original text.
     text: String,
     pub what: What,
-    pub is: Comparison,
+    pub is: Operator,
     pub number: f64,
-    pub unit: Unit,
+    pub unit: LimitUnit,
 }
 
 /// The tested value.
@@ -20,27 +20,27 @@ pub struct Condition {
 pub enum What {
     Whole,
     /// The value of a function.
-    Function(String, Column),
-    AnyFunction(Column),
+    Function(String, SumColumn),
+    AnyFunction(SumColumn),
     /// A result of the comparison, which the server judges. All other values are plain sums.
-    Finding(Finding),
+    Finding(JudgedChange),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Finding {
+pub enum JudgedChange {
     Slower,
     Cost,
     Regression,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Column {
+pub enum SumColumn {
     Own,
     Total,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Comparison {
+pub enum Operator {
     More,
     AtLeast,
     Less,
@@ -49,7 +49,7 @@ pub enum Comparison {
 
 /// The unit of the limit.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Unit {
+pub enum LimitUnit {
     Percent,
     Points,
     /// A unit of time or bytes. Empty for the unit of the profile.
@@ -70,29 +70,29 @@ impl fmt::Display for SyntaxError {
 
 impl std::error::Error for SyntaxError {}
 
-impl Comparison {
+impl Operator {
     pub fn holds(self, value: f64, limit: f64) -> bool {
         match self {
-            Comparison::More => value > limit,
-            Comparison::AtLeast => value >= limit,
-            Comparison::Less => value < limit,
-            Comparison::AtMost => value <= limit,
+            Operator::More => value > limit,
+            Operator::AtLeast => value >= limit,
+            Operator::Less => value < limit,
+            Operator::AtMost => value <= limit,
         }
     }
 }
 
-impl Condition {
+impl GateCondition {
     /// Parses a condition. Function names can contain `<`, `>` and spaces, so the last comparison operator and the last
     /// word before it are used.
-    pub fn parse(text: &str) -> Result<Condition, SyntaxError> {
+    pub fn parse(text: &str) -> Result<GateCondition, SyntaxError> {
         let wrong = |reason: &str| SyntaxError { reason: reason.to_owned() };
         let at = text.rfind(['<', '>']).ok_or_else(|| wrong("it has no < or >"))?;
         let (what, rest) = text.split_at(at);
         let (is, amount) = match (rest.strip_prefix(">="), rest.strip_prefix("<=")) {
-            (Some(amount), _) => (Comparison::AtLeast, amount),
-            (_, Some(amount)) => (Comparison::AtMost, amount),
-            _ if rest.starts_with('>') => (Comparison::More, &rest[1..]),
-            _ => (Comparison::Less, &rest[1..]),
+            (Some(amount), _) => (Operator::AtLeast, amount),
+            (_, Some(amount)) => (Operator::AtMost, amount),
+            _ if rest.starts_with('>') => (Operator::More, &rest[1..]),
+            _ => (Operator::Less, &rest[1..]),
         };
         let amount = amount.trim();
         let end = amount.rfind(|c: char| c.is_ascii_digit()).map_or(0, |last| last + 1);
@@ -100,19 +100,19 @@ impl Condition {
         let number = number.parse::<f64>().ok().filter(|number| number.is_finite());
         let number = number.ok_or_else(|| wrong(&format!("{amount:?} is not a number with a unit")))?;
         let unit = match unit.trim() {
-            "%" => Unit::Percent,
-            "pp" => Unit::Points,
-            unit if unit.is_empty() || is_written(unit) => Unit::Amount(unit.to_owned()),
+            "%" => LimitUnit::Percent,
+            "pp" => LimitUnit::Points,
+            unit if unit.is_empty() || is_written(unit) => LimitUnit::Amount(unit.to_owned()),
             unit => return Err(wrong(&format!("{unit:?} is not a unit"))),
         };
         let what = What::parse(what.trim()).ok_or_else(|| wrong("it does not name a value to compare"))?;
-        if what == What::Whole && unit == Unit::Points {
+        if what == What::Whole && unit == LimitUnit::Points {
             return Err(wrong("the share of the total is always 100 %"));
         }
-        if matches!(what, What::Finding(_)) && unit != Unit::Percent {
+        if matches!(what, What::Finding(_)) && unit != LimitUnit::Percent {
             return Err(wrong("its limit must be in %"));
         }
-        Ok(Condition { text: text.trim().to_owned(), what, is, number, unit })
+        Ok(GateCondition { text: text.trim().to_owned(), what, is, number, unit })
     }
 
     /// Tests a value that has the unit of `number`.
@@ -134,15 +134,15 @@ impl What {
     fn parse(text: &str) -> Option<What> {
         match text {
             "total" => return Some(What::Whole),
-            "slower" => return Some(What::Finding(Finding::Slower)),
-            "cost" => return Some(What::Finding(Finding::Cost)),
-            "regression" => return Some(What::Finding(Finding::Regression)),
+            "slower" => return Some(What::Finding(JudgedChange::Slower)),
+            "cost" => return Some(What::Finding(JudgedChange::Cost)),
+            "regression" => return Some(What::Finding(JudgedChange::Regression)),
             _ => {}
         }
         let (name, column) = text.rsplit_once(char::is_whitespace)?;
         let column = match column {
-            "self" => Column::Own,
-            "total" => Column::Total,
+            "self" => SumColumn::Own,
+            "total" => SumColumn::Total,
             _ => return None,
         };
         Some(match name.trim() {
@@ -153,7 +153,7 @@ impl What {
     }
 }
 
-impl fmt::Display for Condition {
+impl fmt::Display for GateCondition {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.text)
     }
@@ -163,30 +163,30 @@ impl fmt::Display for Condition {
 mod tests {
     use super::*;
 
-    fn read(text: &str) -> (What, Comparison, f64, Unit) {
-        let c = Condition::parse(text).unwrap();
+    fn read(text: &str) -> (What, Operator, f64, LimitUnit) {
+        let c = GateCondition::parse(text).unwrap();
         (c.what, c.is, c.number, c.unit)
     }
 
     #[test]
     fn a_condition_says_what_how_and_how_much() {
         let function = |name: &str, column| What::Function(name.to_owned(), column);
-        assert_eq!(read("total>10%"), (What::Whole, Comparison::More, 10.0, Unit::Percent));
+        assert_eq!(read("total>10%"), (What::Whole, Operator::More, 10.0, LimitUnit::Percent));
         assert_eq!(
             read("main.work self >= 5.5pp"),
-            (function("main.work", Column::Own), Comparison::AtLeast, 5.5, Unit::Points)
+            (function("main.work", SumColumn::Own), Operator::AtLeast, 5.5, LimitUnit::Points)
         );
         assert_eq!(
             read("std::vec::Vec<T>::push total<-50 %"),
-            (function("std::vec::Vec<T>::push", Column::Total), Comparison::Less, -50.0, Unit::Percent)
+            (function("std::vec::Vec<T>::push", SumColumn::Total), Operator::Less, -50.0, LimitUnit::Percent)
         );
         assert_eq!(
             read("* total<=100ms"),
-            (What::AnyFunction(Column::Total), Comparison::AtMost, 100.0, Unit::Amount("ms".into()))
+            (What::AnyFunction(SumColumn::Total), Operator::AtMost, 100.0, LimitUnit::Amount("ms".into()))
         );
-        assert_eq!(read("regression>5%").0, What::Finding(Finding::Regression));
-        assert_eq!(read("cost self>5%").0, function("cost", Column::Own));
-        assert_eq!(read("a b self>7").0, function("a b", Column::Own));
+        assert_eq!(read("regression>5%").0, What::Finding(JudgedChange::Regression));
+        assert_eq!(read("cost self>5%").0, function("cost", SumColumn::Own));
+        assert_eq!(read("a b self>7").0, function("a b", SumColumn::Own));
     }
 
     #[test]
@@ -205,7 +205,7 @@ mod tests {
             "regression>5",
             "cost>5pp",
         ] {
-            assert!(Condition::parse(text).is_err(), "{text}");
+            assert!(GateCondition::parse(text).is_err(), "{text}");
         }
     }
 }

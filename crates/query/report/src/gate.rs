@@ -37,7 +37,7 @@ pub struct FileFacts {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ConditionResult {
     pub condition: String,
-    pub outcome: Outcome,
+    pub outcome: ConditionOutcome,
     /// The measurement, in words.
     pub text: String,
     /// The functions or benchmarks for which the condition is true, the largest change first. `total` means the whole profile.
@@ -52,9 +52,9 @@ impl ConditionResult {
     /// names from profiles.
     pub fn words(&self, shown: impl Fn(&str) -> String) -> String {
         let outcome = match self.outcome {
-            Outcome::Holds => "holds",
-            Outcome::Passes => "does not hold",
-            Outcome::Undecided => "is undecided",
+            ConditionOutcome::Holds => "holds",
+            ConditionOutcome::Passes => "does not hold",
+            ConditionOutcome::Undecided => "is undecided",
         };
         format!("{} {outcome}: {}.", self.condition, shown(&self.text))
     }
@@ -62,8 +62,7 @@ impl ConditionResult {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-#[schemars(rename = "ConditionOutcome")]
-pub enum Outcome {
+pub enum ConditionOutcome {
     /// The condition is true, so a build should fail.
     Holds,
     /// The condition is false.

@@ -21,7 +21,7 @@ mod tests;
 use flamestore_model::meaning::is_waiting;
 use flamestore_model::meaning::table::WALL_TIME;
 use flamestore_model::{ProfileType, QuantityKind};
-use flamestore_report::answer::{Answer, KindWords};
+use flamestore_report::answer::{ComparisonAnswer, KindWords};
 use flamestore_report::traffic::TrafficLine;
 use flamestore_report::{CauseCost, Conclusion, MAX_INSTANCE_RATIO, Report};
 
@@ -37,7 +37,7 @@ pub(crate) enum Sides {
 }
 
 /// Returns the answer for a report that has its doubts.
-pub(crate) fn of(report: &Report, sides: Sides) -> Answer {
+pub(crate) fn of(report: &Report, sides: Sides) -> ComparisonAnswer {
     let are_runs = sides == Sides::FilesOfRuns || report.is_of_runs();
     let conclusion = conclusion::sentence(report);
     let headline = match figures::of_instance(report) {
@@ -46,7 +46,7 @@ pub(crate) fn of(report: &Report, sides: Sides) -> Answer {
     };
     let mut figures = figures::in_order(report, are_runs).into_iter();
     let lead = figures.next();
-    Answer {
+    ComparisonAnswer {
         tone: conclusion::tone(report, lead.as_ref()),
         lead,
         second: figures.next(),

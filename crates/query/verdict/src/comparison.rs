@@ -41,7 +41,7 @@ const MIN_CONCURRENT: f64 = 0.5;
 const MIN_SAME_TIME: f64 = 0.8;
 
 /// The stacks of both sides.
-pub struct Stacks {
+pub struct ComparedStacks {
     pub comparer: Comparer,
     pub sums: Sides<f64>,
     /// The tool whose frames they have.
@@ -74,8 +74,8 @@ pub struct Explained {
 }
 
 /// Names the causes of the difference, and adds the figures and the warnings of both sides.
-pub fn report(stacks: Stacks, facts: Facts<'_>, wanted: RowsWanted<'_>) -> Explained {
-    let Stacks { comparer, sums, benchmark } = stacks;
+pub fn report(stacks: ComparedStacks, facts: Facts<'_>, wanted: RowsWanted<'_>) -> Explained {
+    let ComparedStacks { comparer, sums, benchmark } = stacks;
     let profiled = Sides::from_fn(|side| profiled(sums[side], facts.sides[side].summary.per_instance));
     let comparison = comparer.finish(facts.setting(profiled, benchmark));
 
@@ -248,7 +248,7 @@ mod tests {
             merger.add_child(0, "main", (seconds[side] * 1e9) as _);
             comparer.add_slice(side, &merger.finish(), seconds[side]);
         }
-        let stacks = Stacks { comparer, sums: seconds.map(|seconds| seconds * 1e9), benchmark: None };
+        let stacks = ComparedStacks { comparer, sums: seconds.map(|seconds| seconds * 1e9), benchmark: None };
         report(stacks, facts, RowsWanted { search: None, limit: 10 }).report
     }
 

@@ -3,11 +3,11 @@
 use flamestore_report::Report;
 
 use crate::answer;
-use crate::gate::Gate;
+use crate::gate::ComparisonGate;
 
 /// Adds the doubts, the outcomes of the conditions, the leading figure and the sentences. They need only the finished
 /// report, so it may come from a querier of the previous release.
-pub fn complete(report: &mut Report, gate: &Gate) {
+pub fn complete(report: &mut Report, gate: &ComparisonGate) {
     report.iterations = gate.iterations(report);
     report.doubts = gate.doubts(report);
     report.conditions = gate.results(report);

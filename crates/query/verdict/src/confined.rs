@@ -13,9 +13,9 @@ use flamestore_model::Labels;
 
 /// The values of some stacks on one side, by some labels.
 #[derive(Debug, Default)]
-pub struct Sums(BTreeMap<Labels, f64>);
+pub struct LabelSums(BTreeMap<Labels, f64>);
 
-impl Sums {
+impl LabelSums {
     pub fn add(&mut self, labels: Labels, sum: f64) {
         *self.0.entry(labels).or_default() += sum;
     }
@@ -47,8 +47,8 @@ mod tests {
     use super::*;
 
     /// The values of the label are `0`, `1` and so on.
-    pub(super) fn sums(label: &str, amounts: &[f64]) -> Sums {
-        let mut sums = Sums::default();
+    pub(super) fn sums(label: &str, amounts: &[f64]) -> LabelSums {
+        let mut sums = LabelSums::default();
         for (value, amount) in amounts.iter().enumerate() {
             sums.add(Labels::from_pairs([(label, value.to_string().as_str())]), *amount);
         }

@@ -23,7 +23,7 @@ mod runs;
 mod services;
 
 use flamestore_model::{Fault, QuantityKind};
-use flamestore_report::condition::{Condition, Finding, What};
+use flamestore_report::condition::{GateCondition, JudgedChange, What};
 use flamestore_report::gate::{ConditionResult, Doubt, Files, IterationChange};
 use flamestore_report::runs::RunKind;
 use flamestore_report::traffic::RequestVerdict;
@@ -38,8 +38,8 @@ const MIN_ROWS: usize = 500;
 
 /// The conditions of a request, and the files of its sides. The default has neither.
 #[derive(Debug, Default)]
-pub struct Gate {
-    conditions: Vec<(Condition, Finding)>,
+pub struct ComparisonGate {
+    conditions: Vec<(GateCondition, JudgedChange)>,
     files: Option<Files>,
 }
 
@@ -50,9 +50,9 @@ enum Rules {
     Iterations,
 }
 
-impl Gate {
+impl ComparisonGate {
     /// Fails with `Invalid` for too many conditions or benchmarks, and for a condition that cannot be judged here.
-    pub fn new(conditions: &[String], files: Option<Files>) -> Result<Gate, Fault> {
+    pub fn new(conditions: &[String], files: Option<Files>) -> Result<ComparisonGate, Fault> {
         if conditions.len() > MAX_CONDITIONS {
             let count = conditions.len();
             return Err(Fault::invalid(format!(
@@ -64,7 +64,7 @@ impl Gate {
             iterations::check(&files.right).map_err(|fault| fault.at("files.right"))?;
         }
         let conditions = conditions.iter().map(|text| parse(text)).collect::<Result<_, _>>()?;
-        Ok(Gate { conditions, files })
+        Ok(ComparisonGate { conditions, files })
     }
 
     /// Refuses conditions on a filtered list of functions: they would pass if the filter hides the slower ones.
@@ -117,7 +117,7 @@ impl Gate {
         self.conditions.iter().map(|(condition, finding)| self.judge(condition, *finding, report)).collect()
     }
 
-    fn judge(&self, condition: &Condition, finding: Finding, report: &Report) -> ConditionResult {
+    fn judge(&self, condition: &GateCondition, finding: JudgedChange, report: &Report) -> ConditionResult {
         let result = match self.rules(report) {
             Rules::Services => services::judge(condition, finding, report),
             Rules::Runs => runs::judge(condition, finding, report),
@@ -149,14 +149,14 @@ impl Gate {
     }
 }
 
-fn parse(text: &str) -> Result<(Condition, Finding), Fault> {
+fn parse(text: &str) -> Result<(GateCondition, JudgedChange), Fault> {
     if text.len() > MAX_CONDITION_BYTES {
         let bytes = text.len();
         return Err(Fault::invalid(format!(
             "a condition has {bytes} bytes, but at most {MAX_CONDITION_BYTES} are allowed"
         )));
     }
-    let why = match Condition::parse(text) {
+    let why = match GateCondition::parse(text) {
         Ok(condition) => match condition.what {
             What::Finding(finding) => return Ok((condition, finding)),
             _ => "only flamectl compares plain sums".to_owned(),
@@ -179,14 +179,14 @@ fn has_other_traffic(report: &Report) -> bool {
 #[cfg(test)]
 mod tests {
     use flamestore_model::marks::Mark;
-    use flamestore_report::gate::Outcome;
+    use flamestore_report::gate::ConditionOutcome;
 
     use super::fixtures::{completed, files, result, row, runs, service, with_all_requests};
     use super::*;
 
     #[test]
     fn a_bad_condition_is_named_with_its_fault() {
-        let message = |texts: &[String]| Gate::new(texts, None).unwrap_err().message.to_string();
+        let message = |texts: &[String]| ComparisonGate::new(texts, None).unwrap_err().message.to_string();
         for (text, why) in [("regression", "no < or >"), ("cost>5pp", "must be in %"), ("total>5%", "plain sums")] {
             let message = message(&[text.to_owned()]);
             assert!(message.contains(text) && message.contains(why), "{message}");
@@ -212,7 +212,10 @@ mod tests {
     fn the_heaps_of_two_files_are_judged_by_their_totals_unless_they_are_of_a_service() {
         let heaps = Report { quantity: QuantityKind::Level, total_change: Some(-0.1), ..service() };
         let outcome = |run| completed(&["regression>5%"], &heaps, Some(files(run, &[]))).conditions[0].outcome;
-        assert_eq!([RunKind::Whole, RunKind::Service].map(outcome), [Outcome::Passes, Outcome::Holds]);
+        assert_eq!(
+            [RunKind::Whole, RunKind::Service].map(outcome),
+            [ConditionOutcome::Passes, ConditionOutcome::Holds]
+        );
     }
 
     #[test]

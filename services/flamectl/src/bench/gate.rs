@@ -2,7 +2,7 @@
 
 use flamestore_model::measure::Measure;
 use flamestore_report::RowKind;
-use flamestore_report::condition::{Condition, Finding, Unit, What};
+use flamestore_report::condition::{GateCondition, JudgedChange, LimitUnit, What};
 use flamestore_report::gate::{Doubt, listed};
 
 use super::report::change_words;
@@ -22,7 +22,7 @@ const MISSING_BENCHMARK: Doubt = Doubt::new(
 );
 
 pub(super) struct Gate<'a> {
-    conditions: &'a [Condition],
+    conditions: &'a [GateCondition],
 }
 
 /// The answer of one row to a condition.
@@ -44,9 +44,9 @@ enum Certainty {
 }
 
 impl<'a> Gate<'a> {
-    pub(super) fn new(conditions: &'a [Condition]) -> Result<Self, Failure> {
+    pub(super) fn new(conditions: &'a [GateCondition]) -> Result<Self, Failure> {
         for condition in conditions {
-            if let Unit::Amount(unit) = &condition.unit {
+            if let LimitUnit::Amount(unit) = &condition.unit {
                 let invalid = |why| Failure::usage(format!("--fail-if {:?}: {why}", condition.to_string()));
                 NANOS.read(condition.number, unit).map_err(invalid)?;
             }
@@ -55,7 +55,7 @@ impl<'a> Gate<'a> {
     }
 
     /// Returns the conditions that only profiles can answer.
-    pub(super) fn of_profiles(&self) -> Vec<Condition> {
+    pub(super) fn of_profiles(&self) -> Vec<GateCondition> {
         self.conditions.iter().filter(|it| !is_timed(it)).cloned().collect()
     }
 
@@ -75,7 +75,7 @@ impl<'a> Gate<'a> {
     pub(super) fn verdicts(&self, timings: &Timings, profiles: Option<&SameWork>) -> Vec<Verdict> {
         let cause = profiles.and_then(first_cause);
         let mut of_profiles = profiles.into_iter().flat_map(|it| it.verdicts.iter().cloned());
-        let judge = |condition: &Condition| match is_timed(condition) {
+        let judge = |condition: &GateCondition| match is_timed(condition) {
             true => Some(verdict(condition, timings, cause.as_deref())),
             false => of_profiles.next(),
         };
@@ -83,8 +83,8 @@ impl<'a> Gate<'a> {
     }
 }
 
-fn is_timed(condition: &Condition) -> bool {
-    matches!(condition.what, What::Whole | What::Finding(Finding::Regression | Finding::Cost))
+fn is_timed(condition: &GateCondition) -> bool {
+    matches!(condition.what, What::Whole | What::Finding(JudgedChange::Regression | JudgedChange::Cost))
 }
 
 fn is_precise(row: &Row) -> bool {
@@ -92,10 +92,10 @@ fn is_precise(row: &Row) -> bool {
     row.interval().is_some_and(|it| it.high.ln_1p() - it.low.ln_1p() <= size.max(PRECISE_WIDTH))
 }
 
-fn answer<'a>(condition: &Condition, row: &'a Row) -> Answer<'a> {
+fn answer<'a>(condition: &GateCondition, row: &'a Row) -> Answer<'a> {
     let limit = match &condition.unit {
-        Unit::Amount(unit) => NANOS.read(condition.number, unit).unwrap_or(condition.number) / row.pairs.before(),
-        Unit::Percent | Unit::Points => condition.number / 100.0,
+        LimitUnit::Amount(unit) => NANOS.read(condition.number, unit).unwrap_or(condition.number) / row.pairs.before(),
+        LimitUnit::Percent | LimitUnit::Points => condition.number / 100.0,
     };
     let holds = |change: f64| condition.is.holds(change, limit);
     let certainty = match row.interval() {
@@ -107,7 +107,7 @@ fn answer<'a>(condition: &Condition, row: &'a Row) -> Answer<'a> {
 }
 
 /// Other programs disturb the CPU time less. It answers for an uncertain wall time, if the estimates of both agree.
-fn answers<'a>(condition: &Condition, timings: &'a Timings) -> Vec<Answer<'a>> {
+fn answers<'a>(condition: &GateCondition, timings: &'a Timings) -> Vec<Answer<'a>> {
     let Some(cpu) = timings.substitute() else {
         return timings.deciding().iter().map(|row| answer(condition, row)).collect();
     };
@@ -123,7 +123,7 @@ fn answers<'a>(condition: &Condition, timings: &'a Timings) -> Vec<Answer<'a>> {
     }]
 }
 
-fn verdict(condition: &Condition, timings: &Timings, cause: Option<&str>) -> Verdict {
+fn verdict(condition: &GateCondition, timings: &Timings, cause: Option<&str>) -> Verdict {
     let mut answers = answers(condition, timings);
     answers.sort_by(|a, b| b.row.pairs.change().total_cmp(&a.row.pairs.change()));
     let (open, decided): (Vec<_>, Vec<_>) = answers.into_iter().partition(|it| it.certainty == Certainty::None);
@@ -174,7 +174,7 @@ mod tests {
         for sign in [-1.0, 1.0].into_iter().cycle().take(9) {
             timings.add(&[before.clone(), after(sign)]).unwrap();
         }
-        let conditions = [Condition::parse(condition).unwrap()];
+        let conditions = [GateCondition::parse(condition).unwrap()];
         let gate = Gate::new(&conditions).unwrap();
         (gate.verdicts(&timings, None)[0].outcome.clone(), gate.is_certain(&timings))
     }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use flamestore_flamegraph::{FunctionTable, Sandwich, Tree, TreeLabels};
 use flamestore_model::frame::{NamedPosition, may_be_label, names_of, selecting_name};
 use flamestore_model::measure::percent;
-use flamestore_report::condition::{Condition, What};
+use flamestore_report::condition::{GateCondition, What};
 
 use crate::client::Client;
 use crate::failure::Failure;
@@ -89,7 +89,7 @@ impl Changes {
         client: &Client,
         sides: [&Selection; 2],
         weights: Weights,
-        conditions: &[Condition],
+        conditions: &[GateCondition],
     ) -> Result<(), Failure> {
         let names = Vec::from_iter(conditions.iter().filter_map(|condition| match &condition.what {
             What::Function(name, _) => Some(name.as_str()),

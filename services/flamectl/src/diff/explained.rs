@@ -1,7 +1,7 @@
 //! Asks the server for the comparison that explains the difference, and for the results of the conditions on it.
 
 use flamestore_report::Report;
-use flamestore_report::condition::Condition;
+use flamestore_report::condition::GateCondition;
 use flamestore_report::gate::{FileFacts, Files};
 use serde_json::json;
 
@@ -21,12 +21,12 @@ pub(crate) fn fetch(
     client: &Client,
     [left, right]: [&Selection; 2],
     limit: usize,
-    conditions: &[Condition],
+    conditions: &[GateCondition],
 ) -> Result<Report, Failure> {
     let limit = if limit == 0 { MAX_ROWS } else { limit.clamp(MIN_ROWS, MAX_ROWS) };
     let mut body = json!({"left": left.json(), "right": right.json(), "limit": limit});
     body["left"]["withFiles"] = true.into();
-    let of_server = Vec::from_iter(conditions.iter().filter(|it| !it.compares_sums()).map(Condition::to_string));
+    let of_server = Vec::from_iter(conditions.iter().filter(|it| !it.compares_sums()).map(GateCondition::to_string));
     if !of_server.is_empty() {
         body["conditions"] = json!(of_server);
     }

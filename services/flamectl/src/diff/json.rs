@@ -94,7 +94,7 @@ fn pair(pair: Pair) -> Value {
 
 #[cfg(test)]
 mod tests {
-    use flamestore_report::condition::Condition;
+    use flamestore_report::condition::GateCondition;
 
     use super::*;
     use crate::diff::tests::{compared, report};
@@ -104,7 +104,7 @@ mod tests {
     #[test]
     fn the_json_is_as_it_was() {
         let compared = compared();
-        let conditions = [Condition::parse("* self>20pp").unwrap(), Condition::parse("total>50%").unwrap()];
+        let conditions = [GateCondition::parse("* self>20pp").unwrap(), GateCondition::parse("total>50%").unwrap()];
         let verdicts = collect(&conditions, &compared.changes, Ok(&report()), compared.measure()).unwrap();
         golden::check("diff.json", &format!("{:#}\n", object(&compared, None, &verdicts, false).unwrap()));
     }

@@ -3,7 +3,7 @@
 use std::io::{self, Write};
 
 use flamestore_report::Report;
-use flamestore_report::condition::Condition;
+use flamestore_report::condition::GateCondition;
 use serde_json::Value;
 
 use super::verdict::{self, Verdict};
@@ -26,7 +26,7 @@ pub(crate) struct SameWork {
 pub(crate) fn of_same_work(
     server: &PrivateServer,
     files: [&str; 2],
-    conditions: &[Condition],
+    conditions: &[GateCondition],
     limit: usize,
 ) -> Result<SameWork, Failure> {
     let loaded = local::load(server, &files, Layout::Sides, None, &FileOptions::default(), WorkOptions::SAME_WORK)?;

@@ -1,7 +1,7 @@
 //! Evaluates the conditions on plain sums, such as `total>10%`. They also work with Pyroscope.
 
 use flamestore_model::measure::{Measure, percent};
-use flamestore_report::condition::{Column, Condition, Unit, What};
+use flamestore_report::condition::{GateCondition, LimitUnit, SumColumn, What};
 use flamestore_report::gate::{TOTAL, listed};
 
 use crate::diff::changes::{Change, Changes, Pair};
@@ -9,7 +9,11 @@ use crate::diff::verdict::{Outcome, Verdict};
 use crate::failure::Failure;
 
 /// Returns `None` for a condition that the server judges. Fails if its unit does not match the profile.
-pub(super) fn judge(condition: &Condition, changes: &Changes, measure: Measure) -> Result<Option<Verdict>, Failure> {
+pub(super) fn judge(
+    condition: &GateCondition,
+    changes: &Changes,
+    measure: Measure,
+) -> Result<Option<Verdict>, Failure> {
     let verdict = match &condition.what {
         What::Finding(_) => return Ok(None),
         What::Whole => judge_sums(condition, vec![(TOTAL, changes.whole)], changes, measure)?,
@@ -30,36 +34,36 @@ pub(super) fn judge(condition: &Condition, changes: &Changes, measure: Measure) 
     Ok(Some(verdict))
 }
 
-fn pair_of(change: &Change, column: Column) -> Pair {
+fn pair_of(change: &Change, column: SumColumn) -> Pair {
     match column {
-        Column::Own => change.own,
-        Column::Total => change.total,
+        SumColumn::Own => change.own,
+        SumColumn::Total => change.total,
     }
 }
 
 /// Evaluates a condition that is true if it is true for any of the `tested` sums.
 fn judge_sums(
-    condition: &Condition,
+    condition: &GateCondition,
     mut tested: Vec<(&str, Pair)>,
     changes: &Changes,
     measure: Measure,
 ) -> Result<Verdict, Failure> {
     let limit = match &condition.unit {
-        Unit::Percent | Unit::Points => condition.number,
-        Unit::Amount(unit) => measure
+        LimitUnit::Percent | LimitUnit::Points => condition.number,
+        LimitUnit::Amount(unit) => measure
             .read(condition.number, unit)
             .map_err(|why| Failure::usage(format!("--fail-if {:?}: {why}", condition.to_string())))?,
     };
     let holds = |pair: Pair| {
         let change = match condition.unit {
-            Unit::Percent => pair.change_percent(),
-            Unit::Points => pair.change_points(changes.whole),
-            Unit::Amount(_) => pair.change() as f64,
+            LimitUnit::Percent => pair.change_percent(),
+            LimitUnit::Points => pair.change_points(changes.whole),
+            LimitUnit::Amount(_) => pair.change() as f64,
         };
         condition.is.holds(change, limit)
     };
     let show = |pair: Pair| match (&condition.unit, changes.whole) {
-        (Unit::Points, whole) => {
+        (LimitUnit::Points, whole) => {
             let [left, right] = [percent(pair.left, whole.left), percent(pair.right, whole.right)];
             format!("{left:.2}% to {right:.2}% of the whole, {:+.2}pp", pair.change_points(whole))
         }
@@ -98,7 +102,7 @@ mod tests {
     use crate::diff::tests::compared;
 
     fn try_judge(text: &str) -> Result<Verdict, Failure> {
-        super::judge(&Condition::parse(text).unwrap(), &compared().changes, Measure::Time(1e-9)).map(Option::unwrap)
+        super::judge(&GateCondition::parse(text).unwrap(), &compared().changes, Measure::Time(1e-9)).map(Option::unwrap)
     }
 
     fn judge(text: &str) -> Verdict {

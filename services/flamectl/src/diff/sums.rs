@@ -72,7 +72,7 @@ fn coloured(text: &str, pair: Pair, paint: Paint) -> String {
 
 #[cfg(test)]
 mod tests {
-    use flamestore_report::condition::Condition;
+    use flamestore_report::condition::GateCondition;
 
     use super::*;
     use crate::diff::tests::{compared, report};
@@ -83,7 +83,7 @@ mod tests {
     fn the_table_is_as_it_was() {
         let compared = compared();
         let conditions: Vec<_> =
-            ["total>10%", "main.work self>0", "main.typo self>1%"].map(|c| Condition::parse(c).unwrap()).into();
+            ["total>10%", "main.work self>0", "main.typo self>1%"].map(|c| GateCondition::parse(c).unwrap()).into();
         let verdicts = verdict::collect(&conditions, &compared.changes, Ok(&report()), compared.measure()).unwrap();
         let mut out = Vec::new();
         write(&mut out, &compared, 0, Paint::OFF).unwrap();

@@ -4,7 +4,7 @@ use std::io::{self, Write};
 
 use flamestore_model::measure::Measure;
 use flamestore_report::Report;
-use flamestore_report::condition::Condition;
+use flamestore_report::condition::GateCondition;
 use flamestore_report::gate::{self, Doubt};
 
 use crate::columns::plain;
@@ -84,7 +84,7 @@ pub(crate) fn exit(verdicts: &[Verdict]) -> Result<Exit, Failure> {
 /// Returns the results of all conditions: those on sums from `changes`, and the others from the report. Fails if a unit
 /// does not match the profile, or if a condition needs a report and there is none.
 pub(crate) fn collect(
-    conditions: &[Condition],
+    conditions: &[GateCondition],
     changes: &Changes,
     report: Result<&Report, &Failure>,
     measure: Measure,
@@ -101,7 +101,7 @@ pub(crate) fn collect(
     Ok(verdicts)
 }
 
-fn of_server(condition: &Condition, report: Result<&Report, &Failure>) -> Result<Verdict, Failure> {
+fn of_server(condition: &GateCondition, report: Result<&Report, &Failure>) -> Result<Verdict, Failure> {
     let condition = condition.to_string();
     let report = report.map_err(|failure| {
         Failure::new(failure.exit, format!("--fail-if {condition:?} needs /api/v1/compare: {failure}"))
@@ -109,10 +109,10 @@ fn of_server(condition: &Condition, report: Result<&Report, &Failure>) -> Result
     let result = report.conditions.iter().find(|result| result.condition == condition);
     let result = result.ok_or_else(|| Failure::bad_answer(format!("it lacks the result of {condition:?}")))?;
     let outcome = match (result.outcome, &result.doubt) {
-        (gate::Outcome::Holds, _) => Outcome::Holds,
-        (gate::Outcome::Passes, _) => Outcome::Passes,
-        (gate::Outcome::Undecided, Some(doubt)) => Outcome::Undecided(doubt.clone()),
-        (gate::Outcome::Undecided, None) => {
+        (gate::ConditionOutcome::Holds, _) => Outcome::Holds,
+        (gate::ConditionOutcome::Passes, _) => Outcome::Passes,
+        (gate::ConditionOutcome::Undecided, Some(doubt)) => Outcome::Undecided(doubt.clone()),
+        (gate::ConditionOutcome::Undecided, None) => {
             return Err(Failure::bad_answer(format!("it lacks the doubt about {condition:?}")));
         }
     };

@@ -1,7 +1,7 @@
 //! Answers requests for quantities, and converts their results.
 
 use flamestore_analysis::Caller;
-use flamestore_analysis::latest::Latest;
+use flamestore_analysis::latest::LatestValues;
 use flamestore_analysis::quantities::{QuantitiesRequest, TreeQuantity};
 use flamestore_analysis::select::SelectFields;
 use flamestore_analysis::series::step_ms;
@@ -25,7 +25,7 @@ pub(super) async fn select(
 ) -> Result<wire::SelectQuantitiesResponse, Fault> {
     let asked = request(r)?;
     let found = caller.run(asked.clone()).await?;
-    let latest = if r.latest { caller.latest(asked, &found).await? } else { Latest::default() };
+    let latest = if r.latest { caller.latest(asked, &found).await? } else { LatestValues::default() };
     let outliers = if r.outliers { outliers(&found.groups, r.step).await? } else { Vec::new() };
     Ok(wire::SelectQuantitiesResponse { outliers, ..response(found, latest) })
 }
@@ -68,7 +68,7 @@ fn optional_step_ms(seconds: f64) -> Result<Option<i64>, Fault> {
     if seconds == 0.0 { Ok(None) } else { step_ms(seconds) }
 }
 
-fn response(found: Quantities, latest: Latest) -> wire::SelectQuantitiesResponse {
+fn response(found: Quantities, latest: LatestValues) -> wire::SelectQuantitiesResponse {
     let mut of_groups = latest.groups.into_iter();
     wire::SelectQuantitiesResponse {
         kind: kind(found.kind).into(),

@@ -13,7 +13,7 @@ use flamestore_report::gate::Files;
 use flamestore_rpc::json::{MessageIndex, Schema, Unknown};
 use flamestore_rpc::{Access, HttpRoutes, plain_response, read_body};
 use flamestore_tasks::blocking;
-use flamestore_verdict::gate::Gate;
+use flamestore_verdict::gate::ComparisonGate;
 use prost::Message;
 use serde::Deserialize;
 use serde_json::value::RawValue;
@@ -83,7 +83,7 @@ struct Body<'a> {
 struct Parsed {
     request: CompareRequest,
     baseline: Baseline,
-    gate: Gate,
+    gate: ComparisonGate,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize)]
@@ -115,7 +115,7 @@ fn parse(json: &[u8]) -> Result<Parsed, Fault> {
         return Err(Fault::invalid(format!("functions has {count} names, but at most {MAX_FUNCTIONS} are allowed")));
     }
     let search = Search::new(&body.search.unwrap_or_default(), names);
-    let gate = Gate::new(&body.conditions.unwrap_or_default(), body.files)?;
+    let gate = ComparisonGate::new(&body.conditions.unwrap_or_default(), body.files)?;
     gate.check_filter(!search.is_empty())?;
     let limit = gate.rows(limit);
     let request = CompareRequest { left, right, limit, search, knows_traffic: true, graph: body.graph };

@@ -9,7 +9,7 @@ use flamestore_findings::search;
 use flamestore_model::{Fault, QueryText, time_text};
 use flamestore_report::gate::DEFAULT_MIN_DURATION;
 use flamestore_rpc::{Access, HttpRoutes};
-use flamestore_verdict::gate::rollout::Rollout;
+use flamestore_verdict::gate::rollout::RolloutGate;
 
 use crate::frontend::Frontend;
 use crate::http::{FromCaller, Parameters, json, refused};
@@ -66,7 +66,7 @@ fn request(parameters: &Parameters, now_ms: i64) -> Result<RegressionRequest, Fa
     Ok(RegressionRequest { selector, from_ms: from_ms.max(1), until_ms: until_ms.max(1) })
 }
 
-fn rollout(parameters: &Parameters) -> Result<Rollout, Fault> {
+fn rollout(parameters: &Parameters) -> Result<RolloutGate, Fault> {
     let wants_outcome = parameters.switch("gate")?;
     if !wants_outcome && let Some(name) = OF_GATE.iter().find(|name| parameters.get(name).is_some()) {
         return Err(Fault::invalid(format!("{name} needs gate=true")));
@@ -74,7 +74,7 @@ fn rollout(parameters: &Parameters) -> Result<Rollout, Fault> {
     let duration = parameters.get("minDuration").unwrap_or(DEFAULT_MIN_DURATION);
     let min_duration = time_text::parse_duration_without_months(duration)
         .ok_or_else(|| Fault::invalid(format!("minDuration is {duration:?}: write a duration such as 15m")))?;
-    Ok(Rollout {
+    Ok(RolloutGate {
         // A script with an unset variable must not pass because of the versions that already run.
         version: parameters.get_even_if_empty("version").map(str::to_owned),
         min_share: parameters.get("minShare").map(parse_share).transpose()?,

@@ -37,7 +37,7 @@ fn deploy(pods_before: f64, pods_after: f64, load: f64, cause: f64) -> Report {
     serde_json::from_value(report).unwrap()
 }
 
-fn answer(report: Report) -> Answer {
+fn answer(report: Report) -> ComparisonAnswer {
     of(&report, Sides::Stored)
 }
 

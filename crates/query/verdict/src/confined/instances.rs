@@ -10,7 +10,7 @@
 use flamestore_compare::Sides;
 use flamestore_flamegraph::quantity::{Quantities, Summary};
 
-use super::Sums;
+use super::LabelSums;
 use crate::labels::{group_name, splits_processes};
 
 /// An instance has risen if it has this part of the largest rise. One that rose by 10 beside one that rose by 90 has not.
@@ -28,7 +28,12 @@ struct Instance<'a> {
 }
 
 /// Returns their names, the largest first. `service` is grouped by `label`.
-pub fn with_growth(function: &Sides<Sums>, service: Sides<&Quantities>, label: &str, old_part: f64) -> Vec<String> {
+pub fn with_growth(
+    function: &Sides<LabelSums>,
+    service: Sides<&Quantities>,
+    label: &str,
+    old_part: f64,
+) -> Vec<String> {
     if splits_processes(service.after) {
         return Vec::new();
     }
@@ -51,17 +56,17 @@ pub fn with_growth(function: &Sides<Sums>, service: Sides<&Quantities>, label: &
 }
 
 /// Returns the ratio of the most expensive instance to the mean of all.
-fn peak_to_mean(function: &Sums, service: &Quantities, label: &str) -> f64 {
+fn peak_to_mean(function: &LabelSums, service: &Quantities, label: &str) -> f64 {
     let mean = mean_instance(function, service).cost;
     let peak = instances(function, service, label).iter().map(|one| one.cost).fold(mean, f64::max);
     if mean > 0.0 { peak / mean } else { 1.0 }
 }
 
-fn mean_instance(function: &Sums, service: &Quantities) -> Instance<'static> {
+fn mean_instance(function: &LabelSums, service: &Quantities) -> Instance<'static> {
     Instance::new("", function.total(), &service.total.summary)
 }
 
-fn instances<'a>(function: &Sums, service: &'a Quantities, label: &str) -> Vec<Instance<'a>> {
+fn instances<'a>(function: &LabelSums, service: &'a Quantities, label: &str) -> Vec<Instance<'a>> {
     let sums = function.by(label);
     let mut all = Vec::new();
     for group in &service.groups {

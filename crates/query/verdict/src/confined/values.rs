@@ -11,7 +11,7 @@ use flamestore_compare::Sides;
 use flamestore_model::labels::names::SPAN_NAME;
 use flamestore_report::regressions::ConfiningLabel;
 
-use super::Sums;
+use super::LabelSums;
 
 /// A value is a candidate if it has this part of the growth. One with four fifths is not.
 const MIN_PART_OF_GROWTH: f64 = 0.9;
@@ -23,7 +23,7 @@ const MAX_PART_OF_SERVICE: f64 = 0.75;
 
 /// The values that may have the growth of a function.
 pub struct Candidates<'a> {
-    function: &'a Sides<Sums>,
+    function: &'a Sides<LabelSums>,
     old_part: f64,
     by_label: BTreeMap<&'a str, &'a str>,
 }
@@ -36,7 +36,7 @@ pub struct ConfiningValues {
 
 impl<'a> Candidates<'a> {
     /// Looks among the endpoints and the values of `labels`. Returns `None` if there is no candidate.
-    pub fn of(function: &'a Sides<Sums>, labels: &'a [String], old_part: f64) -> Option<Self> {
+    pub fn of(function: &'a Sides<LabelSums>, labels: &'a [String], old_part: f64) -> Option<Self> {
         let names = labels.iter().map(String::as_str).chain([SPAN_NAME]);
         let by_label = BTreeMap::from_iter(names.filter_map(|name| Some((name, candidate(function, name, old_part)?))));
         (!by_label.is_empty()).then_some(Candidates { function, old_part, by_label })
@@ -47,7 +47,7 @@ impl<'a> Candidates<'a> {
     }
 
     /// `service` has the sums of all functions, by the [labels](Self::labels) of the candidates.
-    pub fn judge(&self, service: &Sides<Sums>) -> ConfiningValues {
+    pub fn judge(&self, service: &Sides<LabelSums>) -> ConfiningValues {
         let max_elsewhere = MAX_GROWTH_ELSEWHERE * (1.0 - self.old_part) * self.function.after.total();
         let mut standing = self.by_label.clone();
         standing.retain(|label, value| self.growth_elsewhere(service, label, value) <= max_elsewhere);
@@ -61,7 +61,7 @@ impl<'a> Candidates<'a> {
     }
 
     /// Returns how much the function has grown in the other values of the label.
-    fn growth_elsewhere(&self, service: &Sides<Sums>, label: &str, value: &str) -> f64 {
+    fn growth_elsewhere(&self, service: &Sides<LabelSums>, label: &str, value: &str) -> f64 {
         let mut others = service.as_ref().map(|side| BTreeSet::from_iter(side.by(label).into_keys()));
         others.before.remove(value);
         others.after.remove(value);
@@ -72,14 +72,14 @@ impl<'a> Candidates<'a> {
     }
 
     /// Returns the amount of the function beyond what the change of the other work predicts.
-    fn growth_in(&self, service: &Sides<Sums>, label: &str, values: &BTreeSet<&str>) -> f64 {
+    fn growth_in(&self, service: &Sides<LabelSums>, label: &str, values: &BTreeSet<&str>) -> f64 {
         let own = self.function.as_ref().map(|side| side.of_all(label, values));
         let other_work = Sides::from_fn(|side| (service[side].of_all(label, values) - own[side]).max(1.0));
         own.after - own.before * other_work.after / other_work.before
     }
 
     /// Returns the part of a value in the later work outside of the function.
-    fn part_of_service(&self, service: &Sums, label: &str, value: &str) -> f64 {
+    fn part_of_service(&self, service: &LabelSums, label: &str, value: &str) -> f64 {
         let other_work = service.total() - self.function.after.total();
         let its_work = service.of(label, value) - self.function.after.of(label, value);
         if other_work > 0.0 { its_work / other_work } else { 1.0 }
@@ -87,7 +87,7 @@ impl<'a> Candidates<'a> {
 }
 
 /// Returns the largest value of a label whose part of the function has risen by as much as the growth.
-fn candidate<'a>(function: &'a Sides<Sums>, label: &str, old_part: f64) -> Option<&'a str> {
+fn candidate<'a>(function: &'a Sides<LabelSums>, label: &str, old_part: f64) -> Option<&'a str> {
     let totals = function.as_ref().map(|side| side.total().max(1.0));
     let old_sums = function.before.by(label);
     let mut sums = function.after.by(label);

@@ -6,7 +6,7 @@ use flamestore_report::traffic::{AllRequests, RequestVerdict, TrafficChange};
 use flamestore_report::{Report, Row};
 use serde_json::json;
 
-use super::Gate;
+use super::ComparisonGate;
 
 /// One core for 100 s, and a later time in which `shop.Price` adds 20 %.
 pub(super) fn service() -> Report {
@@ -79,7 +79,7 @@ pub(super) fn files(run: RunKind, after_nanos: &[f64]) -> Files {
 pub(super) fn completed(conditions: &[&str], report: &Report, files: Option<Files>) -> Report {
     let conditions = Vec::from_iter(conditions.iter().map(|text| (*text).to_owned()));
     let mut report = report.clone();
-    crate::complete(&mut report, &Gate::new(&conditions, files).unwrap());
+    crate::complete(&mut report, &ComparisonGate::new(&conditions, files).unwrap());
     report
 }
 

@@ -10,7 +10,7 @@
 
 use flamestore_model::Fault;
 use flamestore_model::measure::{Gauge, Measure};
-use flamestore_report::condition::Condition;
+use flamestore_report::condition::GateCondition;
 use flamestore_report::gate::{ConditionResult, Doubt, FileFacts, Files, IterationChange, listed};
 use flamestore_report::runs::MAX_MACHINE_CHANGE;
 use flamestore_report::{Report, signed};
@@ -57,7 +57,7 @@ pub(super) fn changes(files: &Files, report: &Report) -> Vec<IterationChange> {
     changes
 }
 
-pub(super) fn judge(condition: &Condition, report: &Report) -> ConditionResult {
+pub(super) fn judge(condition: &GateCondition, report: &Report) -> ConditionResult {
     let Some(worst) = report.iterations.first() else {
         return results::undecided(condition, doubts::FIXED_TIME, doubts::FIXED_TIME.reason.into_owned());
     };
@@ -101,7 +101,7 @@ fn described(name: &str, before_nanos: f64, after_nanos: f64) -> IterationChange
 
 #[cfg(test)]
 mod tests {
-    use flamestore_report::gate::Outcome::{Holds, Passes, Undecided};
+    use flamestore_report::gate::ConditionOutcome::{Holds, Passes, Undecided};
     use flamestore_report::runs::RunKind;
 
     use super::*;

@@ -1,19 +1,25 @@
 //! Builds the result of a condition, and lists the functions that it can name.
 
-use flamestore_report::condition::Condition;
-use flamestore_report::gate::{ConditionResult, Doubt, Outcome};
+use flamestore_report::condition::GateCondition;
+use flamestore_report::gate::{ConditionOutcome, ConditionResult, Doubt};
 use flamestore_report::{Report, Row, RowKind};
 
-pub(super) fn holds(condition: &Condition, found: Vec<String>, text: String) -> ConditionResult {
-    ConditionResult { outcome: Outcome::Holds, found, ..passes(condition, text) }
+pub(super) fn holds(condition: &GateCondition, found: Vec<String>, text: String) -> ConditionResult {
+    ConditionResult { outcome: ConditionOutcome::Holds, found, ..passes(condition, text) }
 }
 
-pub(super) fn passes(condition: &Condition, text: String) -> ConditionResult {
-    ConditionResult { condition: condition.to_string(), outcome: Outcome::Passes, text, found: Vec::new(), doubt: None }
+pub(super) fn passes(condition: &GateCondition, text: String) -> ConditionResult {
+    ConditionResult {
+        condition: condition.to_string(),
+        outcome: ConditionOutcome::Passes,
+        text,
+        found: Vec::new(),
+        doubt: None,
+    }
 }
 
-pub(super) fn undecided(condition: &Condition, doubt: Doubt, text: String) -> ConditionResult {
-    ConditionResult { outcome: Outcome::Undecided, doubt: Some(doubt), ..passes(condition, text) }
+pub(super) fn undecided(condition: &GateCondition, doubt: Doubt, text: String) -> ConditionResult {
+    ConditionResult { outcome: ConditionOutcome::Undecided, doubt: Some(doubt), ..passes(condition, text) }
 }
 
 /// Returns the functions that explain a growth, the largest first.

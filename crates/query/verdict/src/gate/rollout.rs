@@ -22,7 +22,7 @@ use flamestore_report::regressions::{
 
 /// The options of a request. The default selects all findings, and asks for no outcome.
 #[derive(Debug, Default)]
-pub struct Rollout {
+pub struct RolloutGate {
     /// Only the findings that this version, tag or digest brought.
     pub version: Option<String>,
     /// Only functions whose share grew by at least this fraction of the whole.
@@ -34,7 +34,7 @@ pub struct Rollout {
     pub counts_notices: bool,
 }
 
-impl Rollout {
+impl RolloutGate {
     /// Removes the other findings, and adds the outcome and the remarks. The locks must have been set apart.
     pub fn complete(&self, report: &mut RegressionReport) {
         self.select(report);
@@ -230,7 +230,7 @@ mod tests {
             partial: statuses.iter().any(|status| matches!(status, CheckStatus::Partial | CheckStatus::Skipped)),
             ..RegressionReport::default()
         };
-        Rollout::default().judge(&report).outcome
+        RolloutGate::default().judge(&report).outcome
     }
 
     #[test]
@@ -246,7 +246,7 @@ mod tests {
             ..RegressionReport::default()
         };
         report.set_locks_apart();
-        let rollout = |counts_locks| Rollout { counts_locks, ..Rollout::default() };
+        let rollout = |counts_locks| RolloutGate { counts_locks, ..RolloutGate::default() };
         assert_eq!(rollout(false).judge(&report).outcome, Passes);
         assert_eq!(rollout(true).judge(&report).outcome, Fails);
         report.lock_regressions.clear();

@@ -14,7 +14,7 @@
 
 use flamestore_model::frame::synthetic;
 use flamestore_model::measure::{Gauge, Measure};
-use flamestore_report::condition::{Condition, Finding};
+use flamestore_report::condition::{GateCondition, JudgedChange};
 use flamestore_report::gate::{ConditionResult, Doubt, TOTAL, listed};
 use flamestore_report::runs::MAX_MACHINE_CHANGE;
 use flamestore_report::{Report, Row, signed};
@@ -35,19 +35,19 @@ const CRATES_OF_RUSTC: [&str; 5] = ["rustc_hash", "rustc_demangle", "rustc_hex",
 /// A compiler with this share of a run dilutes the changes of the benchmark.
 const LARGE_BUILD: f64 = 0.25;
 
-pub(super) fn judge(condition: &Condition, finding: Finding, report: &Report) -> ConditionResult {
+pub(super) fn judge(condition: &GateCondition, finding: JudgedChange, report: &Report) -> ConditionResult {
     let total = Total::of(report);
     if has_few_samples(report, &total) {
         return results::undecided(condition, doubts::FEW_SAMPLES, "too few samples to show a change".to_owned());
     }
     let change = match finding {
-        Finding::Slower => total.of_slower,
-        Finding::Cost if total.change.abs() > total.noise => total.change,
-        Finding::Cost => 0.0,
-        Finding::Regression => total.regression_without(0.0),
+        JudgedChange::Slower => total.of_slower,
+        JudgedChange::Cost if total.change.abs() > total.noise => total.change,
+        JudgedChange::Cost => 0.0,
+        JudgedChange::Regression => total.regression_without(0.0),
     };
     let holds = condition.holds(100.0 * change);
-    let limits_regression = finding == Finding::Regression && condition.is_upper_limit();
+    let limits_regression = finding == JudgedChange::Regression && condition.is_upper_limit();
     let text = if holds {
         words_of_growth(report, &total)
     } else if limits_regression {
@@ -80,7 +80,7 @@ pub(super) fn doubts(report: &Report) -> Vec<Doubt> {
 }
 
 /// Returns the doubt that `regression>N%` has for the N of `condition`.
-fn doubt_at_limit(condition: &Condition, report: &Report, total: &Total) -> Option<Doubt> {
+fn doubt_at_limit(condition: &GateCondition, report: &Report, total: &Total) -> Option<Doubt> {
     let regression = Regression::of(report, total);
     if !condition.holds(100.0 * regression.whole) {
         has_large_build(report).then_some(doubts::BUILD)
@@ -181,9 +181,9 @@ fn is_scheduler_or_kernel(row: &Row) -> bool {
     row.caller.is_none() && (is_scheduler || row.name == synthetic::KERNEL)
 }
 
-fn found(finding: Finding, report: &Report) -> Vec<String> {
+fn found(finding: JudgedChange, report: &Report) -> Vec<String> {
     let mut names = slower_names(report);
-    if finding == Finding::Cost || names.is_empty() {
+    if finding == JudgedChange::Cost || names.is_empty() {
         names.insert(0, TOTAL.to_owned());
     }
     names
@@ -198,7 +198,7 @@ fn words_of_growth(report: &Report, total: &Total) -> String {
 }
 
 /// Says why `regression>N%` passes, if a function is slower or the total may have grown.
-fn words_of_pass(condition: &Condition, report: &Report, total: &Total) -> String {
+fn words_of_pass(condition: &GateCondition, report: &Report, total: &Total) -> String {
     match slower_words(report) {
         Some(slower) if total.change < total.of_slower => {
             format!("{}; others save what these add: {slower}", total.words())
@@ -220,7 +220,7 @@ fn slower_words(report: &Report) -> Option<String> {
 }
 
 /// `regression>5%` can pass with a growth below `clear`, so the result says how much that is.
-pub(super) fn remark_on_hidden_growth(condition: &Condition, clear: f64) -> String {
+pub(super) fn remark_on_hidden_growth(condition: &GateCondition, clear: f64) -> String {
     let percent = 100.0 * clear;
     if percent <= condition.number {
         return String::new();
@@ -231,7 +231,7 @@ pub(super) fn remark_on_hidden_growth(condition: &Condition, clear: f64) -> Stri
 #[cfg(test)]
 mod tests {
     use flamestore_report::RowKind;
-    use flamestore_report::gate::Outcome::{Holds, Passes, Undecided};
+    use flamestore_report::gate::ConditionOutcome::{Holds, Passes, Undecided};
 
     use super::*;
     use crate::gate::fixtures::{result, row, runs};

@@ -13,7 +13,7 @@
 //! For example, a function adds 3 %, and all instances cost 12 % more. `regression>5%` holds for a canary, which shares
 //! the load of its baseline. It passes for today against yesterday, where the other 9 % may be load.
 
-use flamestore_report::condition::{Condition, Finding};
+use flamestore_report::condition::{GateCondition, JudgedChange};
 use flamestore_report::gate::{ConditionResult, Doubt, TOTAL, listed};
 use flamestore_report::traffic::{AllRequests, RequestVerdict};
 use flamestore_report::{Report, RowKind, signed};
@@ -33,11 +33,11 @@ struct Growth {
     text: String,
 }
 
-pub(super) fn judge(condition: &Condition, finding: Finding, report: &Report) -> ConditionResult {
+pub(super) fn judge(condition: &GateCondition, finding: JudgedChange, report: &Report) -> ConditionResult {
     match finding {
-        Finding::Slower => decide(condition, growth_of_functions(report)),
-        Finding::Cost => decide(condition, growth_of_cost(report)),
-        Finding::Regression => judge_regression(condition, report),
+        JudgedChange::Slower => decide(condition, growth_of_functions(report)),
+        JudgedChange::Cost => decide(condition, growth_of_cost(report)),
+        JudgedChange::Regression => judge_regression(condition, report),
     }
 }
 
@@ -46,7 +46,7 @@ pub(super) fn doubt(report: &Report) -> Option<Doubt> {
     (all.verdict == RequestVerdict::OtherTraffic).then_some(doubts::OTHER_TRAFFIC)
 }
 
-fn decide(condition: &Condition, growth: Growth) -> ConditionResult {
+fn decide(condition: &GateCondition, growth: Growth) -> ConditionResult {
     if condition.holds(growth.percent) {
         results::holds(condition, growth.found, growth.text)
     } else {
@@ -54,7 +54,7 @@ fn decide(condition: &Condition, growth: Growth) -> ConditionResult {
     }
 }
 
-fn judge_regression(condition: &Condition, report: &Report) -> ConditionResult {
+fn judge_regression(condition: &GateCondition, report: &Report) -> ConditionResult {
     let cost_decides = has_same_load(report) && cost_percent(report) > slower_percent(report) + ROUNDING_PERCENT;
     let growth = if cost_decides { growth_of_cost(report) } else { growth_of_functions(report) };
     match all_requests(report) {
@@ -65,7 +65,7 @@ fn judge_regression(condition: &Condition, report: &Report) -> ConditionResult {
 }
 
 fn judge_with_all_requests(
-    condition: &Condition,
+    condition: &GateCondition,
     report: &Report,
     growth: Growth,
     all: AllRequests,
@@ -152,7 +152,7 @@ fn cost_words(report: &Report) -> String {
 }
 
 /// `regression>5%` passes if requests cost 12 % more and no function stands out, so the result says why.
-fn remark_on_requests(condition: &Condition, report: &Report) -> String {
+fn remark_on_requests(condition: &GateCondition, report: &Report) -> String {
     let of_same_mix = report.requests.as_ref().filter(|requests| requests.endpoints.is_empty());
     let cost_of_each = of_same_mix.and_then(|requests| requests.cost_of_each);
     let percent = 100.0 * cost_of_each.filter(|change| *change > report.noise).unwrap_or(0.0);
@@ -165,7 +165,7 @@ fn remark_on_requests(condition: &Condition, report: &Report) -> String {
 
 #[cfg(test)]
 mod tests {
-    use flamestore_report::gate::Outcome::{Holds, Passes, Undecided};
+    use flamestore_report::gate::ConditionOutcome::{Holds, Passes, Undecided};
     use flamestore_report::traffic::TrafficChange;
 
     use super::*;

@@ -32,7 +32,7 @@ pub struct Examination<'a> {
     pub remarks: &'a [TrafficRemark],
 }
 
-pub struct Outcome {
+pub struct ExaminationResult {
     pub status: CheckStatus,
     pub reason: Option<String>,
     /// The changes that the counts of requests explain.
@@ -40,18 +40,18 @@ pub struct Outcome {
 }
 
 impl Examination<'_> {
-    pub fn outcome(&self) -> Outcome {
+    pub fn outcome(&self) -> ExaminationResult {
         let explained = self.remarks.iter().filter(|remark| remark.verdict.is_none());
         let traffic = joined(explained.map(|remark| remark.text.as_str()).collect());
         if let Some(reason) = self.why_partial() {
-            return Outcome { status: CheckStatus::Partial, reason: Some(reason.to_owned()), traffic };
+            return ExaminationResult { status: CheckStatus::Partial, reason: Some(reason.to_owned()), traffic };
         }
         if let Some(reason) = self.why_insufficient() {
-            return Outcome { status: CheckStatus::Insufficient, reason: Some(reason.to_owned()), traffic };
+            return ExaminationResult { status: CheckStatus::Insufficient, reason: Some(reason.to_owned()), traffic };
         }
         let is_undecided = self.remarks.iter().any(|remark| remark.verdict == Some(RequestVerdict::OtherTraffic));
         let status = if is_undecided { CheckStatus::Insufficient } else { CheckStatus::Examined };
-        Outcome { status, reason: self.limits(), traffic }
+        ExaminationResult { status, reason: self.limits(), traffic }
     }
 
     fn why_partial(&self) -> Option<&'static str> {

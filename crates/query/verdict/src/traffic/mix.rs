@@ -14,7 +14,7 @@ use flamestore_report::{Row, RowKind};
 
 use super::all_requests::MIN_CHANGE;
 use super::{Rates, Traffic};
-use crate::confined::Sums;
+use crate::confined::LabelSums;
 
 /// The mix must predict this part of the change of a function. A tenth more requests do not explain a quarter more cost.
 const MIN_PREDICTED: f64 = 2.0 / 3.0;
@@ -78,7 +78,7 @@ impl ChangedFunction {
 }
 
 /// Turns the plain sums of a function into rates that fit those of its service.
-pub fn rates_of_function(sums: &Sums, service: &Traffic) -> Rates {
+pub fn rates_of_function(sums: &LabelSums, service: &Traffic) -> Rates {
     let scale = service.costs.total / service.profiles.sum.max(1.0);
     let named = sums.by(SPAN_NAME).into_iter().filter(|(name, _)| !name.is_empty());
     let by_endpoint = named.map(|(name, sum)| (name.to_owned(), sum * scale)).collect();
