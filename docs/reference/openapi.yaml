@@ -498,19 +498,29 @@ paths:
       operationId: acceptRegressions
       tags: [settings]
       summary: Accept findings as the new normal
+      description: |
+        It accepts stored findings, and those that `/api/v1/regressions` lists for `query`, `from` and `until`. It repeats that search for the service, or
+        for all services if only the id of a finding that is not stored is given. [findings.md](findings.md#acceptance) has the rules.
       requestBody:
         content:
           application/json:
             schema:
               type: object
-              description: Selects the findings with all given values. It needs `id` or `service`.
+              description: Selects the findings with all given values. It needs `id` or `service`. Without `function` and `profileType`, it also selects the other causes of their incidents.
               properties:
                 id: { type: string }
                 service: { type: string }
+                version: { type: string, description: A finding that has ended is selected only by its version or its id. }
                 profileType: { type: string }
                 function: { type: string }
+                query: { type: string, description: The selector with which the findings were listed. }
+                from: { type: string, default: now-1h }
+                until: { type: string, default: now }
+                reason: { type: string, maxLength: 500, description: One line of text. }
+                author: { type: string, maxLength: 100, description: "It is added to the name of the credential, as in `ci for alice`." }
+                end: { type: string, description: "A duration such as `7d`, or a future time. The findings then open again if they still hold." }
                 undo: { type: boolean, description: Opens accepted findings again. }
-            example: { service: checkout, function: xml.Encode }
+            example: { service: checkout, function: xml.Encode, reason: TLS for all calls, end: 30d }
       responses:
         "200":
           description: The selected findings.

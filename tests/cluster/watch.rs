@@ -122,6 +122,14 @@ fn a_finding_survives_a_restart_and_partial_data_and_resolves_after_a_rollback()
 fn a_finding_can_be_accepted_and_is_deleted_with_its_profiles() {
     let (server, finding) = server_with_finding(now(), &[]);
     let client = server.client();
+    // The search misses a version that is two minutes old, but the gate knows the stored finding.
+    let until_ms = finding["sinceMs"].as_i64().unwrap() + 120_000;
+    let gate = || {
+        let path = format!("/api/v1/regressions?gate=true&version=2&from={}&until={until_ms}", until_ms - 3_600_000);
+        client.get(&path).unwrap().parse::<Value>().unwrap()
+    };
+    let report = gate();
+    assert_eq!(json!([report["gate"]["outcome"], report["regressions"][0]["isStored"]]), json!(["fails", true]));
     for (body, status) in [
         (json!({}), 400),
         (json!({"service": "checkout", "functoin": "parse"}), 400),
@@ -132,11 +140,14 @@ fn a_finding_can_be_accepted_and_is_deleted_with_its_profiles() {
         assert_eq!(accept(&client, &body), status, "{body}");
     }
     await_evaluation(&client);
+    assert_eq!(gate()["gate"]["outcome"], "too-little-data");
     assert!(only_finding(&client, "accepted")["acceptedAtMs"].is_i64());
     until("the gauge", || is(0, metric(&client, "flamestore_regressions_open")));
     assert!(client.get("/api/v1/regressions").unwrap().contains(r#""state":"accepted""#));
     assert_eq!(accept(&client, &json!({"service": "checkout", "undo": true})), 200);
     until("the gauge", || is(1, metric(&client, "flamestore_regressions_open")));
+    assert_eq!(accept(&client, &json!({"id": finding["id"], "end": "1s"})), 200);
+    assert_eq!(only_finding(&client, "open").get("acceptance"), None);
 
     assert_eq!(
         client.post("/api/v1/delete?query=checkout&from=now-2h&until=now", "text/plain", &[], b"").unwrap().0,

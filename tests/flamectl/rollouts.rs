@@ -41,6 +41,18 @@ fn regressions_fail_a_rollout_and_too_little_data_does_not_pass_it() {
     regressions(&["--min-share", "much"]).failed(2, "is not a share");
     regressions(&["--wait", "1m"]).failed(2, "--fail");
     run(&server, &["regressions", "accept", "--service", "ap"]).failed(3, "");
+
+    // The evaluation has not stored this finding.
+    let accept = |args: &[&str]| run(&server, &[&["regressions", "accept", "--service", "app"], args].concat());
+    accept(&["--reason", &"a".repeat(501)]).failed(2, "at most 500 characters");
+    accept(&["--end", "yesterday"]).failed(2, "a future time");
+    let accepted = accept(&["--reason", "TLS, <b>", "--author", "alice", "--end", "2099-01-01"]);
+    let terms = "\n  accepted by alice until 2099-01-01T00:00:00Z: TLS, <b>\n";
+    assert!(accepted.text().contains(terms), "{accepted:?}");
+    let passed = regressions(&["--fail", "--version", "3"]);
+    assert!(passed.text().contains(terms), "{passed:?}");
+    accept(&["--undo"]).text();
+    regressions(&["--fail", "--version", "3"]).failed(1, CAUSE);
 }
 
 #[test]

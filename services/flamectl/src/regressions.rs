@@ -1,6 +1,5 @@
 //! `flamectl regressions`: lists what got slower, and can fail a rollout.
 
-use std::io::Write;
 use std::thread;
 use std::time::Duration;
 
@@ -9,9 +8,8 @@ use flamestore_clock::{Clock, SystemClock};
 use flamestore_model::labels::names;
 use flamestore_model::{Matcher, MillisRange, QueryText, Selector};
 use flamestore_report::gate::{DEFAULT_MIN_DURATION, RolloutOutcome};
-use flamestore_report::regressions::{Regression, RegressionReport};
+use flamestore_report::regressions::RegressionReport;
 use form_urlencoded::Serializer;
-use serde::Deserialize;
 use serde_json::json;
 
 use crate::client::Client;
@@ -22,6 +20,7 @@ use crate::paint::Paint;
 use crate::series::write_json;
 use crate::times::{self, RangeArgs};
 
+mod accept;
 mod commits;
 mod table;
 
@@ -87,23 +86,7 @@ pub(crate) struct Regressions {
 
 #[derive(Debug, Subcommand)]
 enum Action {
-    Accept(Accept),
-}
-
-/// Accept the open findings of a service as the new normal, which ends their alerts.
-#[derive(Debug, Args)]
-struct Accept {
-    /// The service.
-    #[arg(long, value_name = "NAME")]
-    service: String,
-
-    /// Only the findings of this function.
-    #[arg(long, value_name = "NAME")]
-    function: Option<String>,
-
-    /// Open accepted findings again.
-    #[arg(long)]
-    undo: bool,
+    Accept(accept::Accept),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -116,7 +99,7 @@ enum Form {
 
 pub(crate) fn run(client: &Client, args: &Regressions, color: ColorChoice) -> Result<Exit, Failure> {
     if let Some(Action::Accept(args)) = &args.action {
-        return accept(client, args);
+        return accept::run(client, args);
     }
     let selector = selector(args)?;
     let from_ms = args.range.read(times::now_nanos())?.from_ms;
@@ -217,24 +200,6 @@ fn write(client: &Client, report: RegressionReport, form: Form, color: ColorChoi
         }
     }
     out.finish()
-}
-
-fn accept(client: &Client, args: &Accept) -> Result<Exit, Failure> {
-    #[derive(Deserialize)]
-    struct Changed {
-        regressions: Vec<Regression>,
-    }
-    let mut request = json!({"service": args.service, "undo": args.undo});
-    if let Some(function) = &args.function {
-        request["function"] = json!(function);
-    }
-    let changed: Changed = client.post_json(&format!("{PATH}/accept"), &request)?;
-    let mut out = Output::open(None)?;
-    for regression in &changed.regressions {
-        writeln!(out, "{}: {}", regression.state.word(), plain(&regression.summary))?;
-    }
-    out.finish()?;
-    Ok(Exit::Done)
 }
 
 /// Parses percentage points into a fraction.

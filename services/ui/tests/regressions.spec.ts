@@ -85,7 +85,7 @@ test('an earlier range is analysed on request only, and a finding opens with the
   await expect(page.locator('.changes tbody tr').first()).toContainText(SLOWER);
   await expect(await pointAt(page, 0.25, shares(page))).toContainText('1: 10 %');
   await expect(await pointAt(page, 0.75, shares(page))).toContainText(`${VERSION}: 25 %`);
-  await expect(page.getByRole('button', { name: /^Accept/ })).toHaveCount(0);
+  await expect(page.getByRole('button', { name: /^Accept/ })).toHaveCount(1);
   const link = page.url();
   await page.goBack();
   await expect(row).toBeVisible();
@@ -233,7 +233,13 @@ test('open regressions are listed by cost, and one can be accepted and opened ag
   // The server writes the link of the alert.
   await page.goto((await stored())[0].link);
   await page.getByRole('button', { name: 'Accept as the new normal' }).click();
+  await page.getByLabel('Reason').fill('<b>TLS</b> & co');
+  await page.getByLabel('Your name').fill('alice');
+  await page.getByLabel('Open again').selectOption('In a week');
+  expect(await barriers(page)).toEqual([]);
+  await page.getByRole('button', { name: 'Accept', exact: true }).click();
   await expect(page.locator('.finding-head')).toContainText('Slower accepted');
+  await expect(page.locator('.finding-head')).toContainText(/Accepted by alice until .+: <b>TLS<\/b> & co/);
   await page.getByRole('link', { name: 'Services' }).click();
   await expect(list.getByRole('link')).toHaveText([/^Slower cart/]);
   await list.getByText('1 ended or accepted').click();

@@ -5,7 +5,7 @@ use flamestore_telemetry::metrics::{TENANT, metrics};
 metrics! {
     /// The evaluation bounds the labels itself: it shows only the most expensive findings.
     pub struct RegressionMetrics("regressions") {
-        /// Open findings, on the query-frontend that evaluates the tenant.
+        /// Open incidents, which have one alert each, on the query-frontend that evaluates the tenant.
         open: Gauge["tenant"] = "flamestore_regressions_open";
         /// Increase of the function's share of its service, from 0 to 1, for the most expensive open findings.
         share_increase: GaugeF64["tenant", "service_name", "profile_type", "function", "version", "finding_group"] =

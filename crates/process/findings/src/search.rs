@@ -1,5 +1,7 @@
 //! Searches for regressions and for waste on request. Regressions take one request to the queriers for each service and profile type.
 
+mod stored;
+
 use std::time::Duration;
 
 use flamestore_analysis::Caller;
@@ -7,21 +9,21 @@ use flamestore_analysis::advice::AdviceRequest;
 use flamestore_analysis::regressions::{DeploysRequest, ExamineRequest, RegressionRequest, Subject};
 use flamestore_model::{Fault, FaultId};
 use flamestore_report::advice::AdviceReport;
-use flamestore_report::regressions::{
-    CheckStatus, DeployReport, Regression, RegressionReport, RegressionState, is_lock_time,
-};
+use flamestore_report::regressions::{CheckStatus, DeployReport, Regression, RegressionReport, is_lock_time};
 use flamestore_server::Context;
 use futures::stream::{self, StreamExt};
 use tokio::time::{Instant, timeout_at};
 
 use crate::link::{link, link_to_stacks};
-use crate::watch::apply_acceptance;
+pub use stored::add_stored_findings;
+pub(crate) use stored::is_selected;
+use stored::mark_accepted;
 
 /// The part of the query timeout that the services get. The rest is left for the response.
 const TIMEOUT_PART: f64 = 0.8;
 /// The time for a search if queries have no timeout.
 const MAX_BUDGET: Duration = Duration::from_secs(3600);
-const OUT_OF_TIME: &str = "the time ran out (querier.timeout): select fewer services, or a shorter range";
+pub(crate) const OUT_OF_TIME: &str = "the time ran out (querier.timeout): select fewer services, or a shorter range";
 
 /// Returns the regressions that were in effect in a range. Services that fail, or that the time does not suffice for, are
 /// listed as skipped.
@@ -77,6 +79,7 @@ pub async fn regressions(
     add_links(context, caller, request, &mut report.notices);
     report.regressions.iter_mut().chain(&mut report.notices).for_each(Regression::add_traffic);
     mark_accepted(context, caller, &mut report).await;
+    report.link_causes();
     Ok(report)
 }
 
@@ -112,18 +115,18 @@ pub async fn deploys(context: &Context, caller: &Caller, request: &RegressionReq
     Ok(DeployReport { deploys: report.deploys, partial: is_late || caller.report.lacks_data() })
 }
 
-fn deadline(context: &Context) -> Instant {
+pub(crate) fn deadline(context: &Context) -> Instant {
     let timeout = Some(context.config.querier.timeout).filter(|timeout| !timeout.is_zero());
     Instant::now() + timeout.map_or(MAX_BUDGET, |timeout| timeout.mul_f64(TIMEOUT_PART).min(MAX_BUDGET))
 }
 
 /// Each service takes a slot of a querier. One slot is left for other requests.
-fn concurrent_services(caller: &Caller) -> usize {
+pub(crate) fn concurrent_services(caller: &Caller) -> usize {
     caller.queriers.slots().saturating_sub(1).max(1)
 }
 
 /// Returns `None` if the work is not done by the deadline. After the deadline, it is not started.
-async fn within<T>(deadline: Instant, work: impl Future<Output = T>) -> Option<T> {
+pub(crate) async fn within<T>(deadline: Instant, work: impl Future<Output = T>) -> Option<T> {
     if Instant::now() >= deadline {
         return None;
     }
@@ -144,19 +147,4 @@ fn add_links(context: &Context, caller: &Caller, request: &RegressionRequest, re
 fn tenant_parameter(context: &Context, caller: &Caller) -> Option<(&'static str, String)> {
     let tenants: Vec<String> = caller.limits.tenants().iter().map(ToString::to_string).collect();
     context.config.multitenancy_enabled.then(|| ("tenant", tenants.join("|")))
-}
-
-/// Marks the open regressions that users have accepted. They stay open if the stored state cannot be read.
-async fn mark_accepted(context: &Context, caller: &Caller, report: &mut RegressionReport) {
-    if report.regressions.iter().chain(&report.notices).all(|regression| regression.state != RegressionState::Open) {
-        return;
-    }
-    for tenant in &caller.limits.tenants() {
-        let stored = crate::watch::stored_findings(context, tenant).await.unwrap_or_else(|fault| {
-            tracing::warn!(%tenant, %fault, "cannot read the accepted regressions");
-            Vec::new()
-        });
-        apply_acceptance(&stored, &mut report.regressions);
-        apply_acceptance(&stored, &mut report.notices);
-    }
 }

@@ -1,6 +1,7 @@
 //! Looks for regressions continuously, keeps the findings of each tenant in the bucket, and reports them to Alertmanager
 //! and as metrics. `docs/using/regressions.md` describes the behaviour.
 
+mod accept;
 mod advice;
 mod alerts;
 mod demo;
@@ -28,9 +29,10 @@ use alerts::Alertmanagers;
 pub use demo::DEMO_LABEL;
 use evaluate::{Evaluation, Screens};
 use gauges::Gauges;
-pub use routes::{routes, stored_findings};
+pub use routes::routes;
+pub(crate) use routes::stored_findings;
 pub(crate) use state::apply_acceptance;
-use state::{Findings, Observation, Tracked};
+use state::{AlsoAlerting, Findings, Observation, Tracked};
 
 /// Maximum interval at which alerts are sent again.
 const RESEND_EVERY: Duration = Duration::from_secs(60);
@@ -47,7 +49,7 @@ pub struct Watch {
     locks: EditLocks,
     alertmanagers: Alertmanagers,
     screens: Mutex<BTreeMap<TenantId, Screens>>,
-    /// The last known findings that alert, for the tenants of this process. They are reported while the bucket fails, too.
+    /// The last known alerts, one for each incident, for the tenants of this process. They are reported while the bucket fails, too.
     known: Mutex<BTreeMap<TenantId, Arc<[Tracked]>>>,
     changed: Notify,
 }
@@ -81,13 +83,14 @@ impl Watch {
         document(&self.bucket, &self.locks, tenant)
     }
 
-    fn alerting(&self, findings: &Findings) -> Arc<[Tracked]> {
+    fn also_alerting(&self) -> AlsoAlerting {
         let config = &self.context.config.regressions;
-        findings.alerting(state::AlsoAlerting { locks: config.alert_on_locks, notices: config.alert_on_notices })
+        AlsoAlerting { locks: config.alert_on_locks, notices: config.alert_on_notices }
     }
 
     fn remember(&self, tenant: &TenantId, findings: &Findings) {
-        self.known.lock().insert(tenant.clone(), self.alerting(findings));
+        let alerting = findings.alerting(self.also_alerting());
+        self.known.lock().insert(tenant.clone(), alerting);
     }
 
     /// Reports independently of the evaluation, so that a slow or failing one lets no alert expire.
@@ -114,7 +117,7 @@ impl Watch {
             // The evaluation logs failures of the bucket.
             let Ok(findings) = self.document(tenant).read::<Findings>().await else { continue };
             if let Some(now) = self.known.lock().get_mut(tenant).filter(|now| Arc::ptr_eq(now, before)) {
-                *now = self.alerting(&findings);
+                *now = findings.alerting(self.also_alerting());
             }
         }
     }
@@ -127,7 +130,11 @@ impl Watch {
             self.changed.notify_one();
         }
         let mut evaluation = Evaluation::new(&self.context, &self.queriers, tenant, self.interval());
-        evaluation.run(screens, max_screens, &before.tracked).await?;
+        // A finding whose acceptance has ended is rechecked before it alerts again.
+        let mut known = before.clone();
+        let started_ms = self.context.clock.now_millis();
+        known.end_acceptances(started_ms);
+        evaluation.run(screens, max_screens, &known.tracked).await?;
         if screens.is_empty() && before.tracked.is_empty() && evaluation.failure.is_none() {
             // The tenant is idle, or the folder has another purpose.
             self.known.lock().remove(tenant);
@@ -141,7 +148,9 @@ impl Watch {
         let apply = |findings: &mut Findings| {
             // The tenant may have been removed during the evaluation.
             if findings.evaluated_at_ms.is_some() || before.evaluated_at_ms.is_none() {
+                findings.end_acceptances(started_ms);
                 findings.apply(&evaluation.observations, now_ms);
+                findings.name_alerts(self.also_alerting());
             }
             Ok(findings.clone())
         };

@@ -45,8 +45,12 @@ pub struct TrackedRegression {
     pub resolved_at_ms: Option<i64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub accepted_at_ms: Option<i64>,
+    /// The same as `acceptance.author`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub accepted_by: Option<String>,
+    /// The functions that earlier analyses named for this cause. Its alert and older links can have one of them.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub former_functions: Vec<String>,
 }
 
 /// The numbers of services, which tell "no regressions" from "not judged yet".

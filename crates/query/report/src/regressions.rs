@@ -1,5 +1,6 @@
 //! The response of `/api/v1/regressions`.
 
+mod incident;
 mod namesakes;
 mod relation;
 mod words;
@@ -16,6 +17,7 @@ use serde::{Deserialize, Serialize};
 use crate::gate::RolloutResult;
 use crate::model_schemas::variants;
 use crate::traffic::{TrafficChange, TrafficLine};
+pub use incident::{FindingAcceptance, link_causes};
 pub use relation::{FindingIdentity, Relation, SAME_START_MS};
 
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -214,6 +216,15 @@ pub struct Regression {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ended_ms: Option<i64>,
     pub state: RegressionState,
+    /// Present if a user has accepted the finding, also if it has ended since.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub acceptance: Option<FindingAcceptance>,
+    /// The id of the finding that leads its [incident](findings.md#incidents), if this is a further cause.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub part_of: Option<String>,
+    /// The search for a gate has missed the finding, but the continuous evaluation has it open.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_stored: bool,
     /// The share in the baseline. It includes the work that the function has replaced.
     pub before: ShareEstimate,
     pub after: ShareEstimate,

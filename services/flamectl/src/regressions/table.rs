@@ -53,6 +53,9 @@ pub(super) fn write(
         if let Some(remedy) = &regression.remedy {
             writeln!(out, "  {}", plain(remedy))?;
         }
+        for line in regression.standing(&report.regressions) {
+            writeln!(out, "  {}", plain(&line))?;
+        }
         let server = if regression.link.starts_with('/') { url } else { "" };
         writeln!(out, "{}", paint.faint(&format!("  {server}{}", plain(&regression.link))))?;
         if let Some(url) = commits.get(regression.id.as_str()) {

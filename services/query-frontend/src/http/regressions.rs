@@ -36,6 +36,9 @@ async fn regressions(
         let rollout = rollout(&parameters)?;
         let request = request(&parameters, caller.limits.now_ms)?;
         let mut report = search::regressions(&frontend.context, &caller, &request).await?;
+        if rollout.wants_outcome {
+            search::add_stored_findings(&frontend.context, &caller, &request, &mut report).await;
+        }
         report.set_locks_apart();
         rollout.complete(&mut report);
         // Both reports have the field `partial`.

@@ -6,7 +6,7 @@ import { type Unit, unitOf } from '../query/units';
 import type * as answers from './answers';
 import type { Client } from './client';
 
-export interface Regression extends answers.Regression, Pick<answers.TrackedRegression, 'acceptedBy'> {
+export interface Regression extends answers.Regression, Pick<answers.TrackedRegression, 'formerFunctions'> {
   type: ProfileType;
   /** The unit of `cost` and `growthPerHour`. */
   unit: Unit;
@@ -16,6 +16,19 @@ export interface Regression extends answers.Regression, Pick<answers.TrackedRegr
 
 /** The user can change the own caller, and not the library that it calls. */
 export const ownFunction = (regression: Regression) => regression.caller || regression.function;
+
+/** The selection and the range of a search for regressions. */
+export interface Search {
+  query: string;
+  period: Period;
+}
+
+/** The terms of an acceptance. Each can be empty. `end` is a duration such as `7d`. */
+export interface Terms {
+  reason: string;
+  author: string;
+  end: string;
+}
 
 /** The stored result of the continuous evaluation. */
 export interface Current extends Omit<answers.CurrentReport, 'regressions' | 'notices'> {
@@ -100,11 +113,26 @@ export class Regressions {
     return deploys.sort((a, b) => a.timeMs - b.timeMs);
   }
 
-  async setAccepted(id: string, accepted: boolean): Promise<void> {
+  /** The server repeats `search` to find a finding that it has not stored. */
+  accept({ id, service }: Regression, terms: Terms, search: Search | undefined): Promise<void> {
+    const given = Object.fromEntries(Object.entries(terms).filter(([, text]) => text !== ''));
+    const listed = search && {
+      query: search.query,
+      from: String(search.period.start),
+      until: String(search.period.end),
+    };
+    return this.changeAcceptance({ id, service, ...given, ...listed });
+  }
+
+  reopen({ id }: Regression): Promise<void> {
+    return this.changeAcceptance({ id, undo: true });
+  }
+
+  private async changeAcceptance(request: object): Promise<void> {
     await this.client.fetch('api/v1/regressions/accept', {
       method: 'POST',
       headers: { 'Content-Type': 'application/json' },
-      body: JSON.stringify({ id, undo: !accepted }),
+      body: JSON.stringify(request),
     });
   }
 }

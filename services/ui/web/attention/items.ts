@@ -1,6 +1,7 @@
 /** The rows of the list "Needs attention": findings and waste, in one form. */
 
 import type { Advice } from '../api/answers';
+import { ownFunction } from '../api/regressions';
 import { describeAge, describeConfinement, isOpenRegression, NOTICE, shortCause, TOPICS } from '../finding/words';
 import { shortName } from '../flame/names';
 import { GARBAGE_COLLECTION } from '../query/constants';
@@ -18,13 +19,21 @@ export interface Item {
   isOpen: boolean;
   headline: string;
   cause: string;
-  /** The remedy of waste, or the remark on a notice. A finding has its remedy on its own page. */
+  /** The remedy of waste, or the further causes and the remark on a notice. A finding has its remedy on its own page. */
   note?: string;
   age?: { text: string; title: string };
   address: string;
 }
 
-/** Bytes and cores have no common order. A leak is first, because it ends in a crash. The causes of a deploy stay together. */
+/** Returns the causes of each incident, with its leading cause first. A notice keeps its own row beside a regression. */
+function incidentsOf(findings: readonly Finding[]): { leader: Finding; further: Finding[] }[] {
+  const leads = (leader: Finding, one: Finding) =>
+    one.partOf === leader.id && one.state === leader.state && one.isNotice === leader.isNotice;
+  const leaders = findings.filter((one) => !findings.some((other) => leads(other, one)));
+  return leaders.map((leader) => ({ leader, further: findings.filter((one) => leads(leader, one)) }));
+}
+
+/** Bytes and cores have no common order. A leak is first, because it ends in a crash. The findings of a deploy stay together. */
 function ordered(findings: readonly Finding[]): Finding[] {
   const groups = new Map<string, Finding[]>();
   for (const one of findings) groups.set(one.group, [...(groups.get(one.group) ?? []), one]);
@@ -32,15 +41,20 @@ function ordered(findings: readonly Finding[]): Finding[] {
   return [...groups.values()].sort((a, b) => leaks(b) - leaks(a)).flat();
 }
 
+function describeFurther(further: readonly Finding[]): string {
+  const causes = further.map((one) => `${shortName(ownFunction(one))} (${TOPICS[one.topic].toLowerCase()})`);
+  return causes.length > 0 ? `Also: ${causes.join(', ')}.` : '';
+}
+
 export function itemsOfFindings(findings: readonly Finding[]): Item[] {
-  return ordered(findings).map((finding) => ({
-    topic: TOPICS[finding.topic],
-    isOpen: isOpenRegression(finding),
-    headline: finding.headline,
-    cause: finding.cause ? [shortCause(finding), ...describeConfinement(finding)].join(', ') : '',
-    ...(finding.isNotice && { note: NOTICE }),
-    age: { text: describeAge(finding, now.value), title: `Since ${formatInstant(finding.sinceMs, utc.value)}` },
-    address: regressionAddress(finding),
+  return incidentsOf(ordered(findings)).map(({ leader, further }) => ({
+    topic: TOPICS[leader.topic],
+    isOpen: isOpenRegression(leader),
+    headline: leader.headline,
+    cause: leader.cause ? [shortCause(leader), ...describeConfinement(leader)].join(', ') : '',
+    note: [describeFurther(further), leader.isNotice && NOTICE].filter(Boolean).join(' '),
+    age: { text: describeAge(leader, now.value), title: `Since ${formatInstant(leader.sinceMs, utc.value)}` },
+    address: regressionAddress(leader),
   }));
 }
 

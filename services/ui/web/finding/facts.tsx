@@ -32,8 +32,7 @@ function notesOf({ runtimeWork, allocations, effects = [], unit }: Regression): 
   ].filter(Boolean);
 }
 
-function describeState({ state, endedMs, acceptedBy }: Regression): string {
-  if (state === 'accepted') return acceptedBy ? `accepted by ${acceptedBy}` : 'accepted';
+function describeState({ state, endedMs }: Regression): string {
   return state === 'resolved' && endedMs ? `resolved ${formatInstant(endedMs, utc.value)}` : state;
 }
 

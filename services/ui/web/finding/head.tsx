@@ -1,29 +1,20 @@
 import type { ComponentChildren } from 'preact';
-import { useState } from 'preact/hooks';
 import type { Regression } from '../api/regressions';
-import { Problem } from '../components/notices';
 import { Traffic } from '../components/traffic';
 import { formatInstant } from '../query/time';
-import { regressions, utc } from '../state/session';
+import type { Finding } from '../state/regressions';
+import { utc } from '../state/session';
 import { now } from '../state/time';
-import { describeAge, describeConfinement, NOTICE, shortCause, TOPICS, toneOfFindings } from './words';
-
-/** Accepts an open regression, or opens an accepted one again. */
-export function AcceptButton({ regression: { id, state }, onDone }: { regression: Regression; onDone(): void }) {
-  const [error, setError] = useState<Error>();
-  const toggle = () => {
-    setError(undefined);
-    regressions.setAccepted(id, state === 'open').then(onDone, setError);
-  };
-  return (
-    <>
-      <button type="button" onClick={toggle} title={state === 'open' ? 'Ends the alert. You can undo it.' : undefined}>
-        {state === 'open' ? 'Accept as the new normal' : 'Open again'}
-      </button>
-      {error && <Problem error={error} />}
-    </>
-  );
-}
+import { FindingLink } from './link';
+import {
+  describeAcceptance,
+  describeAge,
+  describeConfinement,
+  NOTICE,
+  shortCause,
+  TOPICS,
+  toneOfFindings,
+} from './words';
 
 function describeCause(regression: Regression): string {
   const { source } = regression;
@@ -31,8 +22,15 @@ function describeCause(regression: Regression): string {
   return `${[shortCause(regression), ...line, ...describeConfinement(regression)].join(', ')}.`;
 }
 
+interface Props {
+  regression: Regression;
+  /** The other causes of its incident. */
+  others: readonly Finding[];
+  children: ComponentChildren;
+}
+
 /** The answer: one sentence with one size, then the line, the parts of the size and the remedy. `children` are its actions. */
-export function FindingHead({ regression, children }: { regression: Regression; children: ComponentChildren }) {
+export function FindingHead({ regression, others, children }: Props) {
   const { topic, sinceMs, headline, cause, traffic, parts, remedy } = regression;
   return (
     <header class="card finding-head">
@@ -56,6 +54,12 @@ export function FindingHead({ regression, children }: { regression: Regression; 
           <b>What to do:</b> {remedy}
         </p>
       )}
+      {others.map((other) => (
+        <p key={other.id} class="parts">
+          Also in this incident: <FindingLink finding={other} />
+        </p>
+      ))}
+      {regression.acceptance && <p class="parts quiet">{describeAcceptance(regression.acceptance, utc.value)}</p>}
       <div class="controls">{children}</div>
     </header>
   );

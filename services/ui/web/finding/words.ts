@@ -1,9 +1,9 @@
 /** The words around a finding. Its sentence and its size come from the server, and are shown as they are. */
 
-import type { Topic } from '../api/answers';
+import type { FindingAcceptance, Topic } from '../api/answers';
 import type { Regression } from '../api/regressions';
 import { shortName } from '../flame/names';
-import { roughly } from '../query/time';
+import { formatInstant, roughly } from '../query/time';
 import { countOf } from '../state/chart';
 
 export const NOTICE = 'A notice: by default it raises no alert.';
@@ -55,4 +55,9 @@ export function describeAge({ state, sinceMs, endedMs, isGradual }: Regression, 
   if (state === 'accepted') return 'accepted';
   if (state === 'resolved') return endedMs ? `ended ${roughly(now - endedMs)} ago` : 'ended';
   return isGradual ? `rose over ${roughly(now - sinceMs)}` : `began ${roughly(now - sinceMs)} ago`;
+}
+
+export function describeAcceptance({ author, reason, endMs }: FindingAcceptance, utc: boolean): string {
+  const words = ['Accepted', author && `by ${author}`, endMs && `until ${formatInstant(endMs, utc)}`].filter(Boolean);
+  return reason ? `${words.join(' ')}: ${reason}` : `${words.join(' ')}.`;
 }

@@ -14,21 +14,22 @@ import { FunctionTimeline } from '../components/function-timeline';
 import { LinesCard } from '../components/line-costs';
 import { Answer } from '../components/notices';
 import { StackFilters } from '../components/stack-filters';
+import { AcceptButton } from '../finding/accept';
 import { FindingChart } from '../finding/chart';
 import { Evidence } from '../finding/evidence';
 import { RegressionFacts } from '../finding/facts';
 import { FindingGraph } from '../finding/graph';
-import { AcceptButton, FindingHead } from '../finding/head';
+import { FindingHead } from '../finding/head';
 import { ALL_FUNCTIONS } from '../query/constants';
 import { sumOf } from '../query/profile-type';
 import { isFullType } from '../query/selector';
 import { formatPeriod, grid, HOUR, type Period, type Range } from '../query/time';
 import { useLoad } from '../state/load';
 import { href, location } from '../state/location';
-import { findRegression, readWanted, type Wanted } from '../state/regressions';
+import { type Found, findRegression, readWanted, type Wanted } from '../state/regressions';
 import { readSegments } from '../state/segments';
 import { carriedParams, readQuery, selectionOf, writeQuery } from '../state/selection';
-import { may, tenant, utc } from '../state/session';
+import { tenant, utc } from '../state/session';
 import { now } from '../state/time';
 
 /** The parameters of a link to another page that shows `period`. */
@@ -44,14 +45,13 @@ function timelineRange({ sinceMs, endedMs }: Regression, { ranged, period }: Wan
   return readSegments(location.value.params.get('within'))[0] ?? grid(sinceMs - Math.max(HOUR, end - sinceMs), end);
 }
 
-interface Props {
+interface Props extends Found {
   regression: Regression;
   wanted: Wanted;
-  /** Is set if the user can accept the regression. */
-  onAccepted: (() => void) | undefined;
+  onAccepted(): void;
 }
 
-function Details({ regression, wanted, onAccepted }: Props) {
+function Details({ regression, others, search, wanted, onAccepted }: Props) {
   const { params } = location.value;
   const { service, versionLabel = '' } = regression;
   // The query has a short type if the server has added several types.
@@ -84,8 +84,8 @@ function Details({ regression, wanted, onAccepted }: Props) {
   const kinds = useKindsOfDifference(difference.data);
   return (
     <div class="stack">
-      <FindingHead regression={regression}>
-        {onAccepted && <AcceptButton regression={regression} onDone={onAccepted} />}
+      <FindingHead regression={regression} others={others}>
+        <AcceptButton regression={regression} search={search} onDone={onAccepted} />
         <CommitsLink left={left} right={right} />
         <a href={overTime(cause)} data-page>
           Explore the {cause ? 'function' : 'service'}
@@ -164,13 +164,9 @@ export function RegressionPage() {
   }
   return (
     <Answer of={found}>
-      {({ regression, stored }) =>
+      {({ regression, others, search }) =>
         regression ? (
-          <Details
-            regression={regression}
-            wanted={wanted}
-            onAccepted={stored && regression.state !== 'resolved' && may('editor') ? found.retry : undefined}
-          />
+          <Details regression={regression} wanted={wanted} others={others} search={search} onAccepted={found.retry} />
         ) : (
           <NotFound wanted={wanted} />
         )

@@ -1,7 +1,7 @@
 /** The findings that a page knows without reading profiles, and the one that an address names. */
 
 import { fallBackTo } from '../api/client';
-import { type Current, type Regression, readReport } from '../api/regressions';
+import { type Current, type Regression, readReport, type Search } from '../api/regressions';
 import { SAME_START_MS } from '../query/constants';
 import { HOUR, MINUTE, type Period, parseTime } from '../query/time';
 import { type Analysis, analysisOf } from './analysis';
@@ -91,13 +91,20 @@ function isSameFile(a = '', b = ''): boolean {
   return !a || !b || `/${a}`.endsWith(`/${b}`) || `/${b}`.endsWith(`/${a}`);
 }
 
+/** The link of an alert can have a function that a later analysis has replaced. */
 function pick(all: readonly Regression[], wanted: Wanted): Regression | undefined {
+  return (
+    pickNamed(all, wanted, (one) => one.function === wanted.function && isSameFile(one.file, wanted.file)) ??
+    pickNamed(all, wanted, (one) => one.formerFunctions?.includes(wanted.function) ?? false)
+  );
+}
+
+function pickNamed(all: readonly Regression[], wanted: Wanted, isNamed: (one: Regression) => boolean) {
   const fitting = all.filter(
     (one) =>
       one.service === wanted.service &&
       one.type.id === wanted.type &&
-      one.function === wanted.function &&
-      isSameFile(one.file, wanted.file) &&
+      isNamed(one) &&
       (!wanted.version || one.version === wanted.version) &&
       (!wanted.workload || !one.workload || one.workload === wanted.workload) &&
       (!wanted.since || Math.abs(one.sinceMs - wanted.since) <= SAME_START_MS),
@@ -108,8 +115,21 @@ function pick(all: readonly Regression[], wanted: Wanted): Regression | undefine
 
 export interface Found {
   regression: Regression | undefined;
-  /** Only a stored regression can be accepted. */
-  stored: boolean;
+  /** The other causes of its incident. */
+  others: Finding[];
+  /** The search that has listed it, unless it is stored. */
+  search: Search | undefined;
+}
+
+function foundIn(all: readonly Regression[], wanted: Wanted, search?: Search): Found {
+  const regression = pick(all, wanted);
+  const incidentOf = ({ id, partOf }: Regression) => partOf ?? id;
+  const isOther = (one: Regression) =>
+    regression &&
+    one.id !== regression.id &&
+    one.state === regression.state &&
+    incidentOf(one) === incidentOf(regression);
+  return { regression, others: all.filter(isOther).map((one) => ({ ...one, period: search?.period })), search };
 }
 
 /** Takes the regression from the stored ones or from the last analysis. Otherwise it analyses the service. */
@@ -117,11 +137,12 @@ export async function findRegression(wanted: Wanted, signal: AbortSignal): Promi
   // The analysis reports a failure.
   const current =
     severalTenants.value.length > 0 ? undefined : await regressions.current(signal).catch(fallBackTo(undefined));
-  const stored = pick(current?.regressions ?? [], wanted);
-  if (stored) return { regression: stored, stored: true };
+  const stored = foundIn(current?.regressions ?? [], wanted);
+  if (stored.regression) return stored;
   const last = analysisOf(wanted.period);
-  const known = last?.period.end === wanted.period.end ? pick(last.report?.regressions ?? [], wanted) : undefined;
-  if (known) return { regression: known, stored: false };
+  const known =
+    last?.period.end === wanted.period.end ? foundIn(last.report?.regressions ?? [], wanted, last) : undefined;
+  if (known?.regression) return known;
   const report = readReport(await regressions.detect(wanted.query, wanted.period, signal));
-  return { regression: pick(report.regressions, wanted), stored: false };
+  return foundIn(report.regressions, wanted, wanted);
 }

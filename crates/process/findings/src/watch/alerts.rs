@@ -139,7 +139,7 @@ mod tests {
         });
         assert_eq!(sender.alert(&tenant, &tracked, 80 * MINUTE), expected);
         assert!(sender.is_due(&tracked, 9000 * MINUTE));
-        tracked.accept(None, 90 * MINUTE);
+        tracked.accept(&Default::default(), 90 * MINUTE);
         assert_eq!(sender.alert(&tenant, &tracked, 95 * MINUTE)["endsAt"], "1970-01-01T01:30:00.000Z");
         assert!(sender.is_due(&tracked, 109 * MINUTE) && !sender.is_due(&tracked, 110 * MINUTE));
     }

@@ -93,7 +93,8 @@ impl StoredDemo {
 
     /// Adds the findings to those of the other services. Like these, the demo's services count while they have recent profiles.
     pub(super) fn add_to(self, all: &mut Findings, now_ms: i64) {
-        let Some(Demo { until_ms, findings: Some(findings), .. }) = self.demo else { return };
+        let Some(Demo { until_ms, findings: Some(mut findings), .. }) = self.demo else { return };
+        findings.end_acceptances(now_ms);
         if now_ms - until_ms < RECENT_MS {
             all.evaluated_at_ms = all.evaluated_at_ms.max(findings.evaluated_at_ms);
             all.services.get_or_insert_default().judged += findings.services.map_or(0, |services| services.judged);

@@ -435,7 +435,10 @@ impl<'a> Evaluation<'a> {
     async fn check_for_deletion(&self, key: &SubjectKey, tracked: &Tracked) -> Result<Option<Observation>, Fault> {
         let (then, is_partial) =
             self.subjects(tracked.confirmed_at_ms - 2 * RECENT_MS, tracked.confirmed_at_ms).await?;
-        Ok((!is_partial && !then.keys().any(|other| key.covers(other)))
+        // A search with a narrow selector divides a service in another way than the evaluation.
+        let has_profiles =
+            |other: &SubjectKey| key.covers(other) || (tracked.is_only_listed && other.service == key.service);
+        Ok((!is_partial && !then.keys().any(has_profiles))
             .then(|| Observation::Deleted { id: tracked.regression.id.clone() }))
     }
 }

@@ -1,25 +1,22 @@
-//! Handles `/api/v1/regressions/current` and `/api/v1/regressions/accept`.
+//! Has the routes of the findings, and handles `/api/v1/regressions/current`.
 
 use std::sync::Arc;
 
-use axum::extract::{Request, State};
+use axum::Json;
+use axum::extract::State;
 use axum::response::{IntoResponse, Response};
-use axum::{Extension, Json};
-use flamestore_model::frame::{Frame, function_of, selecting_name};
-use flamestore_model::{Fault, Kind, TenantId};
-use flamestore_objstore::document::{EditLocks, WriteLimit};
-use flamestore_report::current::{AcceptanceReport, CurrentReport, TrackedRegression};
-use flamestore_report::regressions::{Regression, RegressionState};
-use flamestore_rpc::{Access, AuditDetail, HttpRoutes, Requester, Tenants, plain_response, read_body};
+use flamestore_model::{Fault, TenantId};
+use flamestore_objstore::document::EditLocks;
+use flamestore_report::current::{CurrentReport, TrackedRegression};
+use flamestore_report::regressions::{Regression, RegressionState, link_causes};
+use flamestore_rpc::{Access, HttpRoutes, Tenants, plain_response};
 use flamestore_server::Context;
-use serde::Deserialize;
 
+use super::accept::accept;
 use super::advice::is_recent;
 use super::demo::{self, StoredDemo};
 use super::state::{Findings, Tracked};
 use super::{Watch, document};
-
-const MAX_BODY_BYTES: usize = 256 << 10;
 
 pub fn routes(watch: Arc<Watch>) -> HttpRoutes {
     HttpRoutes::new()
@@ -29,135 +26,74 @@ pub fn routes(watch: Arc<Watch>) -> HttpRoutes {
         .with_state(watch)
 }
 
-fn rows(tracked: &[Tracked]) -> Vec<TrackedRegression> {
-    tracked.iter().map(row).collect()
+pub(super) fn rows<'a>(tracked: impl IntoIterator<Item = &'a Tracked>) -> Vec<TrackedRegression> {
+    let mut rows = Vec::from_iter(tracked.into_iter().map(row));
+    link_causes(rows.iter_mut().map(|row| &mut row.regression));
+    rows
 }
 
 fn row(tracked: &Tracked) -> TrackedRegression {
-    let closed_as = |state| tracked.closed_at_ms.filter(|_| tracked.regression.state == state);
-    let mut regression = tracked.regression.clone();
-    regression.add_traffic();
+    let closed_as = |state| if tracked.regression.state == state { tracked.closed_at_ms } else { None };
     TrackedRegression {
-        regression,
+        regression: shown(tracked),
         opened_at_ms: tracked.opened_at_ms,
         confirmed_at_ms: tracked.confirmed_at_ms,
         resolved_at_ms: closed_as(RegressionState::Resolved),
         accepted_at_ms: closed_as(RegressionState::Accepted),
         accepted_by: tracked.accepted_by.clone(),
+        former_functions: tracked.former_functions.clone(),
     }
 }
 
-/// Without the evaluation, stored findings are outdated and count as absent.
-async fn stored(context: &Context, tenant: &TenantId) -> Result<Findings, Fault> {
-    if !context.config.regressions.enabled {
-        return Ok(Findings::default());
-    }
+/// Returns the finding with the fields that only responses have.
+fn shown(tracked: &Tracked) -> Regression {
+    let mut regression = tracked.regression.clone();
+    regression.add_traffic();
+    regression.acceptance = tracked.is_accepted().then(|| tracked.terms());
+    regression
+}
+
+/// Without the evaluation, stored findings are outdated, and only their acceptances count.
+pub(super) async fn stored(context: &Context, tenant: &TenantId) -> Result<Findings, Fault> {
+    let now_ms = context.clock.now_millis();
     let bucket = context.bucket()?;
     let locks = EditLocks::default();
     let of_services = document(&bucket, &locks, tenant);
     let of_demo = demo::document(&bucket, &locks, tenant);
     let (mut findings, demo) = tokio::try_join!(of_services.read::<Findings>(), of_demo.read::<StoredDemo>())?;
-    demo.add_to(&mut findings, context.clock.now_millis());
+    if !context.config.regressions.enabled {
+        findings.tracked.retain(|one| one.acceptance(now_ms).is_some() && !one.has_expired(now_ms));
+        return Ok(Findings { tracked: findings.tracked, ..Findings::default() });
+    }
+    demo.add_to(&mut findings, now_ms);
     Ok(findings)
 }
 
 /// Returns the response of `/api/v1/regressions/current`.
 async fn current(context: &Context, tenant: &TenantId) -> Result<CurrentReport, Fault> {
     let findings = stored(context, tenant).await?;
-    let (notices, tracked): (Vec<_>, Vec<_>) = findings.listed().cloned().partition(|one| one.regression.is_notice);
+    let (notices, regressions) = rows(findings.listed()).into_iter().partition(|one| one.regression.is_notice);
     let Findings { evaluated_at_ms, services, advice, .. } = findings;
     Ok(CurrentReport {
         enabled: context.config.regressions.enabled,
         evaluated_at_ms,
-        regressions: rows(&tracked),
-        notices: rows(&notices),
+        regressions,
+        notices,
         services,
         advice: advice.filter(|report| is_recent(report, context.clock.now_millis())),
     })
 }
 
-pub async fn stored_findings(context: &Context, tenant: &TenantId) -> Result<Vec<Regression>, Fault> {
-    Ok(stored(context, tenant).await?.tracked.into_iter().map(|tracked| tracked.regression).collect())
+/// A finding whose acceptance has ended is left out until the next evaluation has checked whether it still holds.
+pub(crate) async fn stored_findings(context: &Context, tenant: &TenantId) -> Result<Vec<Regression>, Fault> {
+    let now_ms = context.clock.now_millis();
+    let findings = stored(context, tenant).await?;
+    Ok(findings.tracked.iter().filter(|one| !one.has_acceptance_ended(now_ms)).map(shown).collect())
 }
 
 async fn list(State(watch): State<Arc<Watch>>, tenants: Tenants) -> Response {
     match async { current(&watch.context, tenants.single()?).await }.await {
         Ok(findings) => Json(findings).into_response(),
-        Err(fault) => plain_response(fault).into_response(),
-    }
-}
-
-/// Selects the findings that have all given values.
-#[derive(Deserialize)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
-struct Acceptance {
-    id: Option<String>,
-    service: Option<String>,
-    profile_type: Option<String>,
-    function: Option<String>,
-    #[serde(default)]
-    undo: bool,
-}
-
-impl Acceptance {
-    fn parse(json: &[u8]) -> Result<Self, Fault> {
-        let expected = "the body must be a JSON object with id or service";
-        let json = flamestore_codec::text::decode(json).map_err(|_| Fault::invalid(format!("{expected}, in UTF-8")))?;
-        let parsed: Acceptance = serde_json::from_str(&json).map_err(|e| Fault::invalid(format!("{expected}: {e}")))?;
-        if parsed.id.is_none() && parsed.service.is_none() { Err(Fault::invalid(expected)) } else { Ok(parsed) }
-    }
-
-    fn selects(&self, finding: &Regression) -> bool {
-        let wanted = [&self.id, &self.service, &self.profile_type];
-        let found = [&finding.id, &finding.service, &finding.profile_type];
-        let frame = Frame::at(&finding.function, finding.file.as_deref().unwrap_or_default());
-        finding.state != RegressionState::Resolved
-            && self.function.as_ref().is_none_or(|name| frame.is_selected_by(&function_of(&selecting_name(name))))
-            && wanted.into_iter().zip(found).all(|(wanted, found)| wanted.as_ref().is_none_or(|value| value == found))
-    }
-
-    fn apply(&self, findings: &mut Findings, by: Option<&str>, now_ms: i64) -> Vec<Tracked> {
-        let mut selected = Vec::new();
-        for tracked in findings.tracked.iter_mut().filter(|tracked| self.selects(&tracked.regression)) {
-            match self.undo {
-                true => tracked.undo_acceptance(now_ms),
-                false => tracked.accept(by, now_ms),
-            }
-            selected.push(tracked.clone());
-        }
-        if !selected.is_empty() {
-            findings.sort();
-        }
-        selected
-    }
-}
-
-async fn accept(State(watch): State<Arc<Watch>>, tenants: Tenants, requester: Requester, request: Request) -> Response {
-    let (parts, body) = request.into_parts();
-    let answer = async {
-        let tenant = tenants.single()?;
-        let body = read_body(&parts, body, MAX_BODY_BYTES).await?;
-        let acceptance = Acceptance::parse(&body)?;
-        let now_ms = watch.context.clock.now_millis();
-        let bytes_per_hour = watch.context.overrides.of(tenant).max_settings_bytes_per_hour;
-        let limit = WriteLimit { bytes_per_hour, now_ms };
-        let change = |findings: &mut Findings| acceptance.apply(findings, requester.name().as_deref(), now_ms);
-        let mut selected = watch.document(tenant).edit_within(limit, |findings| Ok(change(findings))).await?;
-        let change_demo = |demo: &mut StoredDemo| Ok(demo.findings_mut().map(change).unwrap_or_default());
-        selected.extend(watch.demo_document(tenant).edit_within(limit, change_demo).await?);
-        if selected.is_empty() {
-            let message = "no open or accepted finding matches: /api/v1/regressions/current lists those that the \
-                           continuous evaluation has found so far";
-            return Err(Fault::new(Kind::NotFound, message));
-        }
-        Ok::<_, Fault>((acceptance.undo, selected))
-    };
-    match answer.await {
-        Ok((undo, selected)) => {
-            let ids: Vec<&str> = selected.iter().map(|tracked| tracked.regression.id.as_str()).collect();
-            let detail = AuditDetail(format!("{} {}", if undo { "reopened" } else { "accepted" }, ids.join(",")));
-            (Extension(detail), Json(AcceptanceReport { regressions: rows(&selected) })).into_response()
-        }
         Err(fault) => plain_response(fault).into_response(),
     }
 }

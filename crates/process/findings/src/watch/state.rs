@@ -1,8 +1,9 @@
 //! The stored findings of a tenant, and the rules by which they open, resolve and expire.
 //! `docs/internals/findings-format.md` describes the format.
 
-use std::cmp::Ordering;
-use std::sync::Arc;
+mod acceptance;
+mod alerting;
+mod renames;
 
 use flamestore_analysis::regressions::Candidate;
 use flamestore_detect::{Finding, Recheck};
@@ -12,9 +13,16 @@ use flamestore_report::regressions::{Regression, RegressionKind, RegressionState
 use flamestore_report::wording::group;
 use serde::{Deserialize, Deserializer, Serialize};
 
+pub(super) use acceptance::Choice;
+pub(crate) use acceptance::apply_acceptance;
+use acceptance::is_part_of_accepted_leak;
+use alerting::AlertName;
+pub(super) use alerting::AlsoAlerting;
+use renames::is_far_larger;
+
 /// Maximum number of findings of a tenant, and of bytes in their function names.
 const MAX_FINDINGS: usize = 200;
-const MAX_NAME_BYTES: usize = 256 << 10;
+const MAX_NAME_BYTES: usize = 512 << 10;
 const KEEP_RESOLVED_MS: i64 = 86_400_000;
 /// A finding expires if no data has confirmed it for this long. Its service was probably shut down.
 const KEEP_UNCONFIRMED_MS: i64 = 7 * 86_400_000;
@@ -70,13 +78,6 @@ impl From<StoredFindings> for Findings {
     }
 }
 
-/// The findings that alert only on request.
-#[derive(Debug, Clone, Copy, Default)]
-pub(super) struct AlsoAlerting {
-    pub locks: bool,
-    pub notices: bool,
-}
-
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Tracked {
@@ -90,6 +91,18 @@ pub(super) struct Tracked {
     /// The time at which it was resolved or accepted.
     pub closed_at_ms: Option<i64>,
     pub accepted_by: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub accepted_reason: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub accepted_until_ms: Option<i64>,
+    /// It is stored only for its acceptance: a search has listed it, and the evaluation has not found it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_only_listed: bool,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub former_functions: Vec<String>,
+    /// The alert that it has started or joined.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub alert: Option<AlertName>,
 }
 
 /// Version 0.2 stores no group.
@@ -132,29 +145,16 @@ impl Tracked {
             confirmed_at_ms: now_ms,
             closed_at_ms: None,
             accepted_by: None,
+            accepted_reason: None,
+            accepted_until_ms: None,
+            is_only_listed: false,
+            former_functions: Vec::new(),
+            alert: None,
         }
     }
 
     pub(super) fn is_open(&self) -> bool {
         self.regression.state == RegressionState::Open
-    }
-
-    /// Accepts an open finding as the new normal.
-    pub(super) fn accept(&mut self, by: Option<&str>, now_ms: i64) {
-        if self.is_open() {
-            self.regression.state = RegressionState::Accepted;
-            self.closed_at_ms = Some(now_ms);
-            self.accepted_by = by.map(str::to_owned);
-        }
-    }
-
-    pub(super) fn undo_acceptance(&mut self, now_ms: i64) {
-        if self.regression.state == RegressionState::Accepted {
-            self.regression.state = RegressionState::Open;
-            self.opened_at_ms = now_ms;
-            self.closed_at_ms = None;
-            self.accepted_by = None;
-        }
     }
 
     fn resolve(&mut self, ended_ms: i64, now_ms: i64) {
@@ -176,8 +176,8 @@ impl Tracked {
             }
             return;
         }
-        let is_further_step = seen.kind == RegressionKind::Change
-            && seen.since_ms > self.regression.since_ms.saturating_add_unsigned(SAME_START_MS);
+        self.is_only_listed = false;
+        let is_further_step = self.has_further_step(seen);
         match (state, &candidate.recheck) {
             (_, Recheck::Ended) => self.resolve(now_ms, now_ms),
             (RegressionState::Resolved, Recheck::Holds) => *self = Tracked::open(candidate, now_ms),
@@ -186,12 +186,33 @@ impl Tracked {
             // The first baseline stays, so that the finding lasts until both steps are undone.
             _ if is_further_step => self.confirmed_at_ms = now_ms,
             _ => {
+                self.remember_function(&seen.function);
                 // The group is a label of the alert, so it stays when a finding gains a workload.
                 self.regression = Regression { state, group: self.regression.group.clone(), ..seen.clone() };
                 self.detected = candidate.detected.clone();
                 self.confirmed_at_ms = now_ms;
             }
         }
+    }
+
+    fn has_further_step(&self, seen: &Regression) -> bool {
+        seen.version.is_none()
+            && seen.kind != RegressionKind::Growth
+            && seen.since_ms > self.regression.since_ms.saturating_add_unsigned(SAME_START_MS)
+    }
+
+    /// Returns whether an open finding with the same id is a later occurrence, or has become a regression.
+    fn is_outdated_by(&self, seen: &Regression) -> bool {
+        let known = &self.regression;
+        let is_resolved = known.state == RegressionState::Resolved;
+        let is_further_step = self.has_further_step(seen) && (known.is_notice || !seen.is_notice);
+        let has_lasted = self.is_open() && known.is_notice && !seen.is_notice;
+        seen.ended_ms.is_none() && (is_resolved || is_further_step || has_lasted)
+    }
+
+    /// An acceptance must not hide a far larger cause.
+    fn may_stand_for(&self, other: &Regression) -> bool {
+        self.resembles(other) && !(self.is_accepted() && is_far_larger(other, &self.regression))
     }
 
     /// Returns whether another finding can be this one with a different function or version.
@@ -207,39 +228,22 @@ impl Tracked {
     }
 
     pub(super) fn has_expired(&self, now_ms: i64) -> bool {
-        let age_ms = now_ms.saturating_sub(self.confirmed_at_ms.max(self.closed_at_ms.unwrap_or(i64::MIN)));
+        let last_event_ms = self.closed_at_ms.max(self.accepted_until_ms).unwrap_or(i64::MIN);
+        let age_ms = now_ms.saturating_sub(self.confirmed_at_ms.max(last_event_ms));
         match self.regression.state {
             RegressionState::Resolved => age_ms > KEEP_RESOLVED_MS,
             RegressionState::Open | RegressionState::Accepted => age_ms > KEEP_UNCONFIRMED_MS,
         }
     }
+
+    fn name_bytes(&self) -> usize {
+        let names = self.former_functions.iter().chain(self.alert.as_ref().map(|alert| &alert.function));
+        self.regression.function.len() + names.map(String::len).sum::<usize>()
+    }
 }
 
 fn is_same_regression(a: &Regression, b: &Regression) -> bool {
     a.relation(b) == Relation::Same
-}
-
-/// Marks the open regressions that accepted findings stand for. If none has the function of such a finding, its cause has another
-/// name now. That is never the name of an open finding.
-pub(crate) fn apply_acceptance(stored: &[Regression], regressions: &mut [Regression]) {
-    for accepted in stored.iter().filter(|known| known.state == RegressionState::Accepted) {
-        let is_replaced = !regressions.iter().any(|one| is_same_regression(accepted, one));
-        for one in regressions.iter_mut().filter(|one| one.state == RegressionState::Open) {
-            let fits_version = accepted.version.is_none() || accepted.version == one.version;
-            let is_renamed = is_replaced && fits_version && accepted.may_be(one) && !is_open_in(stored, one);
-            if is_renamed || is_same_regression(accepted, one) {
-                one.state = RegressionState::Accepted;
-            }
-        }
-    }
-}
-
-fn is_open_in(stored: &[Regression], regression: &Regression) -> bool {
-    stored.iter().any(|known| known.state == RegressionState::Open && is_same_regression(known, regression))
-}
-
-fn cmp_by_importance(a: &Regression, b: &Regression) -> Ordering {
-    a.is_notice.cmp(&b.is_notice).then_with(|| a.cmp_by_cost(b))
 }
 
 fn progress(known_ms: i64, now_ms: i64) -> i64 {
@@ -271,22 +275,18 @@ impl Findings {
         self.sort();
     }
 
-    /// Returns all but the notices that repeat another finding.
     pub(super) fn listed(&self) -> impl Iterator<Item = &Tracked> {
-        self.tracked.iter().filter(|one| !self.tracked.iter().any(|other| one.regression.is_echo_of(&other.regression)))
+        self.tracked.iter().filter(|one| self.is_listed(one))
     }
 
-    /// Returns those that become alerts and metrics.
-    pub(super) fn alerting(&self, wanted: AlsoAlerting) -> Arc<[Tracked]> {
-        let alerts =
-            |one: &Regression| if one.is_notice { wanted.notices } else { wanted.locks || !one.is_about_lock() };
-        self.listed().filter(|one| alerts(&one.regression)).cloned().collect()
+    /// A notice that repeats another finding is not listed.
+    fn is_listed(&self, one: &Tracked) -> bool {
+        !self.tracked.iter().any(|other| one.regression.is_echo_of(&other.regression))
     }
 
     pub(super) fn sort(&mut self) {
         let rank = |known: &Tracked| (!known.is_open(), known.regression.state == RegressionState::Resolved);
-        self.tracked
-            .sort_by(|a, b| rank(a).cmp(&rank(b)).then_with(|| cmp_by_importance(&a.regression, &b.regression)));
+        self.tracked.sort_by(|a, b| rank(a).cmp(&rank(b)).then_with(|| a.regression.cmp_by_importance(&b.regression)));
     }
 
     fn find(&mut self, id: &str) -> Option<&mut Tracked> {
@@ -328,21 +328,32 @@ impl Findings {
         if has_ended(candidate) {
             return;
         }
-        // With more data, an analysis may name a caller or a callee for the same cause. That must not alert again.
-        if !self.tracked.iter().any(|known| known.resembles(seen) && is_replaced(known)) && self.make_room(seen) {
-            self.tracked.push(Tracked::open(candidate, now_ms));
+        // With more data, an analysis may name a caller or a callee for the same cause.
+        if let Some(known) = self.tracked.iter_mut().find(|known| known.may_stand_for(seen) && is_replaced(known)) {
+            known.is_only_listed = false;
+            if known.is_improved_by(candidate) {
+                known.update(candidate, now_ms);
+            }
+            return;
+        }
+        let mut new = Tracked::open(candidate, now_ms);
+        if let Some(leak) = self.tracked.iter().find(|known| is_part_of_accepted_leak(seen, &known.regression)) {
+            new.accept(&leak.terms(), now_ms);
+        }
+        if self.make_room(seen) {
+            self.tracked.push(new);
         }
     }
 
     /// Drops resolved findings, then accepted ones, then open ones that matter less than `new`. Returns whether it fits.
     fn make_room(&mut self, new: &Regression) -> bool {
-        let name_bytes = |all: &[Tracked]| all.iter().map(|known| known.regression.function.len()).sum::<usize>();
+        let name_bytes = |all: &[Tracked]| all.iter().map(Tracked::name_bytes).sum::<usize>();
         while self.tracked.len() >= MAX_FINDINGS || name_bytes(&self.tracked) >= MAX_NAME_BYTES {
             self.sort();
             let gives_way = |last: &Regression| match last.state {
                 RegressionState::Resolved => true,
                 RegressionState::Accepted => last.is_notice || !new.is_notice,
-                RegressionState::Open => cmp_by_importance(new, last).is_lt(),
+                RegressionState::Open => new.cmp_by_importance(last).is_lt(),
             };
             if self.tracked.pop_if(|last| gives_way(&last.regression)).is_none() {
                 return false;

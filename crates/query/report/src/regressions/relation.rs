@@ -71,13 +71,13 @@ impl FindingIdentity<'_> {
 
 impl Regression {
     pub fn relation(&self, other: &Regression) -> Relation {
+        if self.has_program_of(other) { self.identity().relation(&other.identity()) } else { Relation::Other }
+    }
+
+    pub fn has_program_of(&self, other: &Regression) -> bool {
         // Findings of versions up to 0.4 name no workload.
         let share_workload = self.workload == other.workload || self.workload.is_none() || other.workload.is_none();
-        if (&self.service, &self.container) == (&other.service, &other.container) && share_workload {
-            self.identity().relation(&other.identity())
-        } else {
-            Relation::Other
-        }
+        (&self.service, &self.container) == (&other.service, &other.container) && share_workload
     }
 
     /// Returns whether this is a notice that repeats another finding, as more wall time repeats more CPU time. Of two notices, the

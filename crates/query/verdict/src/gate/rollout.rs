@@ -4,6 +4,8 @@
 //!
 //! 1. It *fails* if a selected finding is open, and its service was read completely. A resolved finding counts if a
 //!    version is asked for, because that version stays slow after its rollback. Locks and notices count only on request.
+//!    An accepted finding never counts. The open findings of the continuous evaluation count even if the search has missed
+//!    them or has partial data.
 //! 2. It is *partial* if findings that would count may be missing.
 //! 3. It has *too little data* if no service got the version, if one has run it for too short a time, or if the search
 //!    could make no statement about one.
@@ -38,6 +40,7 @@ impl RolloutGate {
     /// Removes the other findings, and adds the outcome and the remarks. The locks must have been set apart.
     pub fn complete(&self, report: &mut RegressionReport) {
         self.select(report);
+        report.link_causes();
         report.warnings = self.warnings(report);
         report.partial_reason = report.partial.then(|| partial_words(report));
         report.gate = self.wants_outcome.then(|| self.judge(report));
@@ -80,13 +83,13 @@ impl RolloutGate {
         let locks: &[Regression] = if self.counts_locks { &report.lock_regressions } else { &[] };
         let notices: &[Regression] = if self.counts_notices { &report.notices } else { &[] };
         let mut findings = report.regressions.iter().chain(locks).chain(notices);
-        findings.find(|one| self.counts_state(one.state) && !is_in_partial_data(one, report))
+        findings.find(|one| self.counts_state(one) && (one.is_stored || !is_in_partial_data(one, report)))
     }
 
-    fn counts_state(&self, state: RegressionState) -> bool {
-        match state {
+    fn counts_state(&self, finding: &Regression) -> bool {
+        match finding.state {
             RegressionState::Open => true,
-            RegressionState::Resolved => self.version.is_some(),
+            RegressionState::Resolved => self.version.is_some() && finding.acceptance.is_none(),
             RegressionState::Accepted => false,
         }
     }
@@ -192,6 +195,9 @@ fn is_in_partial_data(finding: &Regression, report: &RegressionReport) -> bool {
 }
 
 fn partial_words(report: &RegressionReport) -> String {
+    if let Some(reason) = &report.partial_reason {
+        return reason.clone();
+    }
     let why = all_checks(report).find(|check| is_incomplete(check)).and_then(status_words);
     format!("the answer is partial: {}", why.as_deref().unwrap_or("the server could not read all profiles"))
 }
@@ -256,6 +262,20 @@ mod tests {
         assert!(rollout(true).warnings(&report).is_empty());
         report.lock_services.clear();
         assert!(rollout(true).warnings(&report)[0].starts_with("no lock was judged"));
+    }
+
+    #[test]
+    fn a_version_fails_for_a_stored_or_rolled_back_finding_unless_it_is_accepted() {
+        let fails = |finding: Regression| {
+            let checks = serde_json::json!([{"service": "", "profileType": "", "status": "partial"}]);
+            let services = if finding.is_stored { serde_json::from_value(checks).unwrap() } else { Vec::new() };
+            let report = RegressionReport { regressions: vec![finding], services, ..RegressionReport::default() };
+            RolloutGate { version: Some("2".into()), ..RolloutGate::default() }.judge(&report).outcome == Fails
+        };
+        let rolled_back = Regression { state: RegressionState::Resolved, ..Regression::default() };
+        assert!(fails(Regression { is_stored: true, ..Regression::default() }));
+        assert!(fails(rolled_back.clone()));
+        assert!(!fails(Regression { acceptance: Some(Default::default()), ..rolled_back }));
     }
 
     #[test]

@@ -1,7 +1,9 @@
-use flamestore_report::regressions::CORES;
+use flamestore_report::regressions::{CORES, FindingAcceptance, ShareEstimate};
 use serde_json::json;
 
 use super::*;
+
+mod incidents;
 
 pub(in crate::watch) const MINUTE: i64 = 60_000;
 const DAY: i64 = 1440 * MINUTE;
@@ -22,6 +24,8 @@ fn candidate(function: &str, version: Option<&str>) -> Candidate {
         function: function.into(),
         version: version.map(str::to_owned),
         since_ms: 60 * MINUTE,
+        before: ShareEstimate { share: 0.125, error: 0.0 },
+        after: ShareEstimate { share: 0.25, error: 0.0 },
         cost: 1.0,
         cost_unit: CORES.into(),
         summary: format!("{function} is slower"),
@@ -36,6 +40,10 @@ fn encode(change: impl FnOnce(&mut Candidate)) -> Candidate {
     let mut candidate = candidate("encode", Some("2"));
     change(&mut candidate);
     candidate
+}
+
+fn by_alice() -> FindingAcceptance {
+    FindingAcceptance { author: Some("alice".into()), ..FindingAcceptance::default() }
 }
 
 fn analyse(findings: &mut Findings, candidates: Vec<Candidate>, minute: i64) {
@@ -150,7 +158,7 @@ fn another_name_for_a_cause_opens_no_finding_but_a_second_cause_does() {
     let mut findings = opened();
     analyse(&mut findings, vec![candidate("marshal", Some("2"))], 75);
     analyse(&mut findings, vec![candidate("encode", None)], 80);
-    assert_eq!(shown(&findings), ["encode@2 Open 70"]);
+    assert_eq!(shown(&findings), ["marshal@2 Open 70"]);
     analyse(&mut findings, vec![encode(|_| ()), candidate("hash", Some("2"))], 85);
     assert_eq!(shown(&findings), ["encode@2 Open 70", "hash@2 Open 85"]);
 }
@@ -160,14 +168,14 @@ fn an_accepted_finding_stays_silent_until_its_function_gets_worse_again() {
     let mut findings = Findings::default();
     let mut step = candidate("encode", None);
     analyse(&mut findings, vec![step.clone()], 70);
-    findings.tracked[0].accept(Some("alice"), 72 * MINUTE);
+    findings.tracked[0].accept(&by_alice(), 72 * MINUTE);
     analyse(&mut findings, vec![step.clone()], 75);
     assert_eq!(shown(&findings), ["encode@ Accepted 70"]);
     assert_eq!(findings.tracked[0].accepted_by.as_deref(), Some("alice"));
     step.regression.since_ms = 200 * MINUTE;
     analyse(&mut findings, vec![step], 210);
     assert_eq!(shown(&findings), ["encode@ Open 210"]);
-    findings.tracked[0].accept(None, 215 * MINUTE);
+    findings.tracked[0].accept(&by_alice(), 215 * MINUTE);
     findings.tracked[0].undo_acceptance(220 * MINUTE);
     assert_eq!((shown(&findings), findings.tracked[0].closed_at_ms), (vec!["encode@ Open 220".to_owned()], None));
 }
@@ -251,7 +259,7 @@ fn a_notice_that_lasts_alerts_and_a_later_one_does_not_end_that() {
 fn an_accepted_notice_does_not_silence_a_regression_in_another_place() {
     let mut findings = Findings::default();
     analyse(&mut findings, vec![notice("render")], 75);
-    findings.tracked[0].accept(None, 80 * MINUTE);
+    findings.tracked[0].accept(&by_alice(), 80 * MINUTE);
     analyse(&mut findings, vec![candidate("encode", None)], 120);
     assert_eq!(shown(&findings), ["encode@ Open 120", "render@ Accepted 75"]);
 }
