@@ -2,6 +2,7 @@
 
 mod availability;
 mod churn;
+mod deployments;
 mod faults;
 mod healing;
 mod identity;

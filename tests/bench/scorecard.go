@@ -190,6 +190,7 @@ func declareScorecard(flags *flag.FlagSet) func(*bench) {
 				b.say("%s", tableRow(append([]string{t.service(), recordings.measuredEffect(t)}, result.cells()...)...))
 			}
 		}
+		results = append(results, judgeDeployments(s, besideSources("../recordings"), selected, end)...)
 		if len(results) == 0 {
 			abortf("no service matches %q", *only)
 		}

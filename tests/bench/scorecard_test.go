@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/json"
 	"io"
+	"math"
 	"slices"
 	"testing"
 	"time"
@@ -64,6 +65,16 @@ func TestAFindingNeedsTheLabelAndTheEndOfItsIncident(t *testing.T) {
 		if got := incident.judgeListed(rows).grade; got != want {
 			t.Errorf("%s: got %s, want %s", text, got, want)
 		}
+	}
+}
+
+func TestADrawnVersionAddsAboutWhatTheTimersHaveMeasured(t *testing.T) {
+	service := readChangedService("../recordings", "py-beautifulsoup")
+	if added := service.added(handlerMix{}); added < 0.09 || added > 0.14 {
+		t.Errorf("got %.3f, want about 0.114", added)
+	}
+	if added := service.added(handlerMix{"find_offers": 0}); math.Abs(added) > 1e-9 {
+		t.Errorf("got %.3f without the changed handler", added)
 	}
 }
 

@@ -101,7 +101,7 @@ fn a_finding_survives_a_restart_and_partial_data_and_resolves_after_a_rollback()
     await_evaluation(&client);
     assert_eq!(only_finding(&client, "open")["openedAtMs"], finding["openedAtMs"]);
     let labels = format!(
-        r#"{{tenant="anonymous",service_name="checkout",profile_type="{CPU}",function="encode",version="2",finding_group={}}}"#,
+        r#"{{tenant="anonymous",service_name="checkout",profile_type="{CPU}",function="encode",version="2",finding_group={},environment="",cluster="",namespace="",team="",owner=""}}"#,
         finding["group"]
     );
     let metrics = client.get("/metrics").unwrap();

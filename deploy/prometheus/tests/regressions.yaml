@@ -70,6 +70,30 @@ tests:
       - alertname: ProfileRegression
         eval_time: 36m
 
+  - name: an alert has the namespace of its service, and not that of the scraped pod
+    interval: 1m
+    input_series:
+      - series: 'flamestore_regression_share_increase{tenant="a", service_name="cart", profile_type="cpu", function="f", environment="staging", team="pay", exported_namespace="shop", namespace="flamestore"}'
+        values: '0.25x5'
+    alert_rule_test:
+      - alertname: ProfileRegression
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              tenant: a
+              service_name: cart
+              profile_type: cpu
+              function: f
+              environment: staging
+              namespace: shop
+              team: pay
+            exp_annotations:
+              summary: "cart in staging: f has grown"
+              description: The function takes a further 25% of the service's cpu.
+              link: http://localhost:4040/regression?service=cart&type=cpu&function=f&in.environment=staging&in.namespace=shop&tenant=a
+              runbook: docs/operations/runbook.md#profileregression
+
   - name: a task that keeps failing fires, and one that fails once does not
     interval: 5m
     input_series:

@@ -2,6 +2,7 @@
 //!
 //! Nothing here reads a file: the texts of flags, configuration and runtime files come as values (`flamestore-config`).
 
+pub mod finding_labels;
 pub mod human_duration;
 pub mod limit_value;
 pub mod nearest;

@@ -9,6 +9,7 @@ use serde::ser::SerializeMap;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::Value;
 
+use crate::finding_labels::{AlertLabels, DeploymentLabels};
 use crate::human_duration::HumanDuration;
 use crate::limit_value::{LimitKind, LimitValue};
 use crate::nearest::nearest;
@@ -179,6 +180,11 @@ limits! {
     /// Labels that name the version of a service, separated by commas. The search for regressions uses the first one
     /// that changes.
     version_labels: Vec<String> = VERSION_LABELS.map(str::to_owned).into(), Some("regressions.version-labels"), ENFORCED;
+    /// Labels that tell the deployments of a service apart, which the search for regressions examines one by one. Commas separate
+    /// groups, and vertical bars the labels of a group, of which the first that a series has counts. Empty: a service is examined as a whole.
+    deployment_labels: DeploymentLabels = DeploymentLabels::default(), Some("regressions.deployment-labels"), ENFORCED;
+    /// Further labels of profiles that the alert of a finding gets, separated by commas.
+    alert_labels: AlertLabels = AlertLabels::default(), Some("regressions.alert-labels"), ENFORCED;
     /// Prefixes of the libraries that are own code, separated by commas, such as `github.com/acme` or `org.acme`. A prefix
     /// after `-` excludes, and the longest prefix decides. Needed only where the inference of own code is wrong.
     own_code: Vec<String> = Vec::new(), Some("querier.own-code"), ENFORCED;

@@ -2,7 +2,7 @@
 
 use flamestore_detect::BASELINE_MS;
 use flamestore_report::advice::Advice;
-use flamestore_report::regressions::Regression;
+use flamestore_report::regressions::{Deployment, Regression};
 
 /// Returns the address of a regression's page in the UI. It is a path if `external_url` is empty.
 pub(crate) fn link(external_url: &str, regression: &Regression, extra: &[(&str, String)]) -> String {
@@ -12,6 +12,7 @@ pub(crate) fn link(external_url: &str, regression: &Regression, extra: &[(&str, 
         ("from", Ok(from_ms)) => (name, from_ms.max(earliest_ms).to_string()),
         _ => (name, value.clone()),
     });
+    let Deployment { labels: groups, selector, .. } = &regression.deployment;
     let query = form_urlencoded::Serializer::new(String::new())
         .append_pair("service", &regression.service)
         .append_pair("type", &regression.profile_type)
@@ -20,6 +21,7 @@ pub(crate) fn link(external_url: &str, regression: &Regression, extra: &[(&str, 
         .extend_pairs(regression.file.iter().map(|file| ("file", file)))
         .extend_pairs(regression.version.iter().map(|version| ("version", version)))
         .extend_pairs(regression.workload.iter().map(|workload| ("workload", workload)))
+        .extend_pairs(groups.iter().filter(|_| selector.is_some()).map(|(name, value)| (format!("in.{name}"), value)))
         .extend_pairs(regression.is_notice.then_some(("notice", "1")))
         .extend_pairs(extra)
         .finish();

@@ -8,11 +8,15 @@ metrics! {
         /// Open incidents, which have one alert each, on the query-frontend that evaluates the tenant.
         open: Gauge["tenant"] = "flamestore_regressions_open";
         /// Increase of the function's share of its service, from 0 to 1, for the most expensive open findings.
-        share_increase: GaugeF64["tenant", "service_name", "profile_type", "function", "version", "finding_group"] =
-            "flamestore_regression_share_increase";
+        share_increase: GaugeF64[
+            "tenant", "service_name", "profile_type", "function", "version", "finding_group",
+            "environment", "cluster", "namespace", "team", "owner"
+        ] = "flamestore_regression_share_increase";
         /// Additional cores, or bytes for memory, for the most expensive open findings.
-        cost: GaugeF64["tenant", "service_name", "profile_type", "function", "version", "finding_group"] =
-            "flamestore_regression_cost";
+        cost: GaugeF64[
+            "tenant", "service_name", "profile_type", "function", "version", "finding_group",
+            "environment", "cluster", "namespace", "team", "owner"
+        ] = "flamestore_regression_cost";
         /// Full analyses of the continuous evaluation, by reason (`suspect`, `catch_up`, `retry`).
         analyses_total: Counter["reason"] = "flamestore_regression_analyses_total";
         /// Requests with alerts, by result (`success`, `failure`).

@@ -9,6 +9,7 @@ mod evaluate;
 mod gauges;
 mod routes;
 mod state;
+mod subject_key;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -181,6 +181,7 @@ mod tests {
             traffic: None,
             service: "shop/cart".into(),
             container: None,
+            deployment: Default::default(),
             workload: Some(workload.into()),
             profile_type: "process_cpu:cpu:nanoseconds:cpu:nanoseconds".into(),
             status,

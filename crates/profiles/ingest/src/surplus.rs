@@ -81,7 +81,12 @@ pub(crate) fn drop_surplus(labels: &mut LabelsBuilder, series: &SeriesLabels, li
     if max == 0 || labels.len() <= max || !has_copied_labels() {
         return Vec::new();
     }
-    let can_go = |label: &&Label| series.get(&label.name).is_some() && !is_needed(&label.name, limits);
+    let of_findings = [&limits.deployment_labels.groups().concat()[..], limits.alert_labels.names()].concat();
+    let can_go = |label: &&Label| {
+        series.get(&label.name).is_some()
+            && !is_needed(&label.name, limits)
+            && !of_findings.iter().any(|name| **name == *label.name)
+    };
     let mut surplus: Vec<_> = labels.iter().filter(can_go).map(|label| label.name.clone()).collect();
     surplus.sort_by_key(|name| Reverse((IDS.iter().any(|end| name.ends_with(end)), name.clone())));
     surplus.truncate(count_of_series(labels, series).saturating_sub(max));

@@ -44,6 +44,11 @@ pub struct QueryLimits {
     #[serde(default)]
     pub(crate) reports_losses: bool,
     pub version_labels: Vec<String>,
+    /// The labels of each group that tells deployments apart.
+    #[serde(default)]
+    pub(crate) deployment_labels: Vec<Vec<String>>,
+    #[serde(default)]
+    pub(crate) alert_labels: Vec<String>,
     pub(crate) own_code: Vec<String>,
     pub(crate) source_hosts: SourceHosts,
     /// By the unit of a cost.
@@ -85,6 +90,8 @@ impl QueryLimits {
                 all.limits_files = limits.max_flamegraph_nodes_on_select_merge_profile;
                 all.aligns_series = limits.align_series_steps;
                 all.version_labels.clone_from(&limits.version_labels);
+                all.deployment_labels = limits.deployment_labels.groups();
+                all.alert_labels = limits.alert_labels.names().to_vec();
                 all.own_code.clone_from(&limits.own_code);
                 all.source_hosts.clone_from(&limits.source_hosts);
                 let prices = [(CORES, limits.price_core_month), (BYTES, limits.price_gib_month / f64::from(1 << 30))];

@@ -5,6 +5,7 @@
 //! evaluation. Nothing is kept between requests. The rules are in the crate `verdict`.
 
 mod changed_code;
+mod deployments;
 mod deploys;
 mod describe;
 mod growth;
@@ -25,6 +26,7 @@ use futures::future::try_join_all;
 use serde::{Deserialize, Serialize};
 
 use crate::session::{MAX_MERGES, Session};
+pub use flamestore_verdict::regressions::deployments::{DeploymentKey, differ_in_missing_labels};
 pub use growth::GrowthRequest;
 use history::StoredHistory;
 use rebuilds::Described;
@@ -86,6 +88,9 @@ impl Session {
 
     async fn deploys_of(&self, subject: &Subject, request: &RegressionRequest) -> Result<Vec<DeployMark>, Fault> {
         let history = self.history_of_versions(subject, request, deploys::LOOKBACK_MS).await?;
+        if history.is_part_of_another {
+            return Ok(Vec::new());
+        }
         let rebuilds = history.rebuilds(request.from_ms, request.until_ms).await?;
         history.deploys(rebuilds.as_ref(), request.from_ms, request.until_ms).await
     }
@@ -95,6 +100,9 @@ impl Session {
         let from_ms = request.from_ms;
         let until_ms = request.until_ms;
         let history = self.history(&subject, &request, BASELINE_MS, None).await?;
+        if history.is_part_of_another {
+            return Ok(RegressionReport { from_ms, until_ms, ..RegressionReport::default() });
+        }
         let is_selected = |label: &Option<String>, version: &Option<String>| match (label, version) {
             (Some(label), Some(version)) => request.selector.admits(label, version),
             _ => true,
@@ -109,6 +117,7 @@ impl Session {
         let Described { found, sufficiency, has_more_episodes, notices_error, load_change, traffic: remarks } =
             described;
         let assumes_restart = found.iter().any(|(finding, _)| finding.leak().is_some_and(|leak| leak.assumes_restart));
+        let all_have_requests = load_change.is_none() && found.iter().all(|(_, one)| one.requests.is_some());
         let mut all: Vec<Regression> = Vec::new();
         for (_, mut regression) in found {
             regression.avoid_id_of_namesake(&all);
@@ -120,6 +129,7 @@ impl Session {
 
         let has_refusals = has_refusals(&history, from_ms, until_ms).await?;
         let partial = has_refusals || !self.report.completeness().is_complete();
+        let has_undivided_counts = !all_have_requests && history.has_undivided_counts(from_ms, until_ms).await?;
         let ExaminationResult { status, reason, traffic } = Examination {
             method: history.measure().method,
             sufficiency,
@@ -130,14 +140,18 @@ impl Session {
             assumes_restart,
             has_more_episodes,
             mixes_workloads: history.mixes_workloads,
+            mixes_deployments: history.mixes_deployments,
+            has_undivided_counts,
             versions: history.versions,
             load_change: if subject.is_further_measure { None } else { load_change.as_ref() },
             remarks: &remarks,
         }
         .outcome();
-        let services = vec![ServiceCheck { traffic, ..subject.check(status, reason) }];
+        let check =
+            |status, reason| ServiceCheck { deployment: history.deployment.clone(), ..subject.check(status, reason) };
+        let services = vec![ServiceCheck { traffic, ..check(status, reason) }];
         let skipped_notices = notices_error.map(|fault| {
-            subject.check(CheckStatus::Skipped, Some(format!("the search for notices failed: {}", fault.message)))
+            check(CheckStatus::Skipped, Some(format!("the search for notices failed: {}", fault.message)))
         });
         Ok(RegressionReport {
             from_ms,

@@ -52,6 +52,10 @@ pub(crate) fn changes_of(sides: &Sides<StoredTraffic>) -> Changes<'_> {
 }
 
 impl StoredCounts {
+    pub(crate) fn has_label(&self, name: &str) -> bool {
+        self.label_names.contains(name)
+    }
+
     /// Returns the conditions of a selector that the counts can have.
     fn selector_within(&self, selector: &Selector) -> Selector {
         let is_known = |matcher: &&Matcher| {

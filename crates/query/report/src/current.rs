@@ -6,6 +6,11 @@ use serde::{Deserialize, Serialize};
 use crate::advice::AdviceReport;
 use crate::regressions::Regression;
 
+const FINDINGS_OF_DEPLOYMENT: usize = 2;
+const MIN_KEPT_FINDINGS: usize = 200;
+/// All findings of a tenant are one object in the bucket, which each evaluation reads and writes.
+const MAX_KEPT_FINDINGS: usize = 1_000;
+
 /// The findings of the continuous evaluation.
 #[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
@@ -61,4 +66,18 @@ pub struct WatchedServices {
     pub not_judged: usize,
     /// Up to 20 of the services that are not judged.
     pub not_judged_names: Vec<String>,
+    /// The number of deployments beyond the first of each service.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub further_deployments: usize,
+}
+
+impl WatchedServices {
+    /// Returns the number of findings that the tenant keeps. One new library can give each deployment a few.
+    pub fn max_findings(&self) -> usize {
+        (FINDINGS_OF_DEPLOYMENT * (self.judged + self.further_deployments)).clamp(MIN_KEPT_FINDINGS, MAX_KEPT_FINDINGS)
+    }
+}
+
+fn is_zero(count: &usize) -> bool {
+    *count == 0
 }

@@ -1,11 +1,13 @@
 //! The response of `/api/v1/regressions`.
 
+mod deployment;
 mod incident;
 mod namesakes;
 mod relation;
 mod words;
 
 use std::cmp::Ordering;
+use std::collections::BTreeMap;
 use std::fmt;
 
 use flamestore_model::ProfileType;
@@ -17,6 +19,7 @@ use serde::{Deserialize, Serialize};
 use crate::gate::RolloutResult;
 use crate::model_schemas::variants;
 use crate::traffic::{TrafficChange, TrafficLine};
+pub use deployment::Deployment;
 pub use incident::{FindingAcceptance, link_causes};
 pub use relation::{FindingIdentity, Relation, SAME_START_MS};
 
@@ -113,7 +116,7 @@ impl RegressionReport {
         for checks in [&mut self.services, &mut self.notice_services] {
             checks.sort_by(|a, b| a.subject().cmp(&b.subject()));
         }
-        self.deploys.sort_by(|a, b| (a.time_ms, &a.service, &a.workload).cmp(&(b.time_ms, &b.service, &b.workload)));
+        self.deploys.sort_by(|a, b| (a.time_ms, a.program()).cmp(&(b.time_ms, b.program())));
     }
 }
 
@@ -131,10 +134,10 @@ fn is_named_after(service: &str, workload: &str) -> bool {
     service.rsplit('/').next() == Some(workload)
 }
 
-fn program_name(service: &str, workload: Option<&str>) -> String {
+fn program_name(service: &str, workload: Option<&str>, deployment: &Deployment) -> String {
     match workload {
-        Some(name) if !is_named_after(service, name) => format!("{service} ({name})"),
-        _ => service.to_owned(),
+        Some(name) if !is_named_after(service, name) => format!("{service} ({name}){}", deployment.suffix()),
+        _ => format!("{service}{}", deployment.suffix()),
     }
 }
 
@@ -155,10 +158,10 @@ pub const BYTES: &str = "bytes";
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Regression {
-    /// A hash of `service`, `workload`, `container`, `profileType`, `function` and `version`.
+    /// A hash of `service`, `workload`, `container`, `deployment`, `profileType`, `function` and `version`.
     pub id: String,
-    /// A hash of `service`, `workload`, `container` and `version`. It is the same for all causes of one deploy, and for
-    /// the changes of a service without one.
+    /// A hash of `service`, `workload`, `container` and `version`. It is the same for all causes of one version in all
+    /// deployments, and for the changes of a service without a deploy.
     #[serde(default)]
     pub group: String,
     pub kind: RegressionKind,
@@ -173,6 +176,11 @@ pub struct Regression {
     /// The label `workload`, without endings such as `-canary`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub workload: Option<String>,
+    #[serde(default, skip_serializing_if = "Deployment::is_unknown")]
+    pub deployment: Deployment,
+    /// The groups of `limits.deployment_labels` and the labels of `limits.alert_labels` that have one value in its profiles.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub alert_labels: BTreeMap<String, String>,
     pub profile_type: String,
     pub function: String,
     /// The nearest own code that calls the function, unless that is own code itself.
@@ -245,7 +253,7 @@ pub struct Regression {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub endpoint: Option<String>,
     pub instances: InstanceCount,
-    /// The instances, if the change is confined to a few.
+    /// The instances, if the change is confined to a few, or if only a few run its version.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub instance_names: Vec<String>,
     /// The value of another label, such as a tenant, to which the change is confined.
@@ -435,9 +443,9 @@ impl Regression {
         self.workload.as_ref().filter(|name| !is_named_after(&self.service, name))
     }
 
-    /// Returns the service and its distinct workload, such as `server (cart)`.
+    /// Returns the service with its distinct workload and deployment, such as `server (cart) in staging`.
     pub fn program_name(&self) -> String {
-        program_name(&self.service, self.workload.as_deref())
+        program_name(&self.service, self.workload.as_deref(), &self.deployment)
     }
 
     /// Orders the more expensive one first. Costs in cores come before other units.
@@ -502,6 +510,8 @@ pub struct ServiceCheck {
     pub container: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub workload: Option<String>,
+    #[serde(default, skip_serializing_if = "Deployment::is_unknown")]
+    pub deployment: Deployment,
     pub profile_type: String,
     pub status: CheckStatus,
     /// The reason for the status. With `examined`, it is a limit of the search, if there is one.
@@ -513,13 +523,13 @@ pub struct ServiceCheck {
 }
 
 impl ServiceCheck {
-    pub(crate) fn subject(&self) -> (&str, Option<&str>, Option<&str>, &str) {
-        (&self.service, self.container.as_deref(), self.workload.as_deref(), &self.profile_type)
+    pub(crate) fn subject(&self) -> (&str, Option<&str>, Option<&str>, &Deployment, &str) {
+        (&self.service, self.container.as_deref(), self.workload.as_deref(), &self.deployment, &self.profile_type)
     }
 
     /// See [`Regression::program_name`].
     pub fn program_name(&self) -> String {
-        program_name(&self.service, self.workload.as_deref())
+        program_name(&self.service, self.workload.as_deref(), &self.deployment)
     }
 }
 
@@ -552,6 +562,8 @@ pub struct DeployMark {
     pub container: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub workload: Option<String>,
+    #[serde(default, skip_serializing_if = "Deployment::is_unknown")]
+    pub deployment: Deployment,
     pub version: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub previous_version: Option<String>,
@@ -562,4 +574,11 @@ pub struct DeployMark {
     pub time_ms: i64,
     /// The end of the version's data that follows, within the range.
     pub last_ms: i64,
+}
+
+impl DeployMark {
+    /// Returns the fields that all deploys of one program share.
+    pub fn program(&self) -> (&str, Option<&str>, Option<&str>, &BTreeMap<String, String>) {
+        (&self.service, self.workload.as_deref(), self.container.as_deref(), &self.deployment.labels)
+    }
 }

@@ -133,7 +133,11 @@ fn measure_name(id: &str) -> String {
 
 /// Returns the id of a regression.
 pub fn id(regression: &Regression) -> String {
-    hash(regression, &[("type", &regression.profile_type), ("function", &regression.function)])
+    let groups = &regression.deployment.labels;
+    let names = Vec::from_iter(groups.keys().map(|name| format!("deployment.{name}")));
+    let mut more = vec![("type", &regression.profile_type), ("function", &regression.function)];
+    more.extend(names.iter().map(String::as_str).zip(groups.values()));
+    hash(regression, &more)
 }
 
 /// Returns the group of a regression.

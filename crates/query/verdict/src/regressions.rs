@@ -1,11 +1,13 @@
 //! The rules around the search for regressions, which the crate `detect` does. They apply in this order:
 //!
-//! 1. [`subjects`] chooses the profile types and containers to examine, and [`workloads`] divides a service further.
+//! 1. [`subjects`] chooses the profile types and containers to examine, and [`workloads`] and [`deployments`] divide a service
+//!    further.
 //! 2. [`versions`] tells deploys and rebuilds, and [`digests`] treats images as versions.
 //! 3. After the search, [`requests`] tests its findings against the counts of requests.
 //! 4. [`details`] decides what a finding tells beside its function, and [`owner`] whose code it is.
 //! 5. [`status`] says whether the absence of further findings is an all-clear.
 
+pub mod deployments;
 pub mod details;
 pub mod digests;
 pub mod owner;

@@ -6,6 +6,7 @@ import { listServices } from '../components/left-out';
 import { LIMITS_OF_SEARCH } from '../query/constants';
 import { profileType } from '../query/profile-type';
 import { countOf } from '../state/chart';
+import { inDeployment } from '../state/deployment';
 
 const MOST_GAPS = 100;
 
@@ -20,7 +21,8 @@ function gapsOfReport({ checks, otherChecks, unexaminedTypes }: Report): string[
   const ofChecks = [...checks, ...otherChecks]
     .filter(({ reason }) => reason)
     .map(
-      ({ service, profileType: id, reason }) => `${service || 'without a name'}, ${profileType(id).title}: ${reason}`,
+      ({ service, deployment, profileType: id, reason }) =>
+        `${service || 'without a name'}${inDeployment(deployment)}, ${profileType(id).title}: ${reason}`,
     );
   const servicesByTitle = new Map<string, Set<string>>();
   for (const { service, profileType: id } of unexaminedTypes) {

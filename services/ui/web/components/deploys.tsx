@@ -1,6 +1,7 @@
 import type { DeployMark } from '../api/answers';
 import type { Selection } from '../api/querier';
 import { formatMoment, type Period } from '../query/time';
+import { inDeployment, withinDeployment } from '../state/deployment';
 import { useLoad } from '../state/load';
 import { href } from '../state/location';
 import { carriedParams, readQuery, withLabel, writeQuery } from '../state/selection';
@@ -19,13 +20,13 @@ export function useDeploys(selection: Selection | undefined, period: Period): De
   return data.filter(({ timeMs }) => timeMs >= period.start && timeMs < period.end);
 }
 
-export function describeDeploy({ version, previousVersion }: DeployMark): string {
-  return `Deploy of ${version}${previousVersion ? `, after ${previousVersion}` : ''}`;
+export function describeDeploy({ version, previousVersion, deployment }: DeployMark): string {
+  return `Deploy of ${version}${inDeployment(deployment)}${previousVersion ? `, after ${previousVersion}` : ''}`;
 }
 
-/** The comparison of the versions before and after a deploy, in a period that has both. */
+/** The comparison of the versions before and after a deploy, within its deployment and in a period that has both. */
 export function deployAddress(selection: Selection, deploy: DeployMark, { start, end }: Period): string {
-  const choice = readQuery(selection.type + selection.selector);
+  const choice = withinDeployment(readQuery(selection.type + selection.selector), deploy.deployment);
   const { versionLabel, version, previousVersion } = deploy;
   const after = withLabel(choice, versionLabel, '=', version);
   const before = withLabel(choice, versionLabel, previousVersion ? '=' : '!=', previousVersion || version);
@@ -52,7 +53,7 @@ export function DeployMarks({ selection, deploys, range }: Props) {
         const [start, end] = before ? [(previous + time) / 2, time] : [time, next];
         return (
           <li
-            key={`${time} ${version}`}
+            key={`${time} ${version} ${deploy.deployment?.selector}`}
             class={before ? 'before' : ''}
             style={{ left: percent(start - range.start), width: percent(end - start) }}
             aria-label={`${describeDeploy(deploy)}, at ${formatMoment(time, utc.value, false)}`}
@@ -63,7 +64,7 @@ export function DeployMarks({ selection, deploys, range }: Props) {
               data-page
               title="Compare with the version before"
             >
-              {version}
+              {version + inDeployment(deploy.deployment)}
             </a>
           </li>
         );

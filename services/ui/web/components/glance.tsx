@@ -5,6 +5,7 @@ import { FindingLink } from '../finding/link';
 import { lastDeploy, type Version } from '../query/glance';
 import { haveOneMeasure, type ProfileType } from '../query/profile-type';
 import { formatChange } from '../query/units';
+import { inDeployment } from '../state/deployment';
 import { useGraphOutliers, useVersionNames } from '../state/glance';
 import { href } from '../state/location';
 import type { Finding } from '../state/regressions';
@@ -31,7 +32,7 @@ export function VersionLink({
       data-page
       title="Before and after this deploy"
     >
-      {deploy.previousVersion} → {deploy.version}
+      {deploy.previousVersion} → {deploy.version + inDeployment(deploy.deployment)}
       {text}
     </a>
   );

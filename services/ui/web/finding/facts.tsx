@@ -21,6 +21,12 @@ function describeAffected({ instances: { affected, total }, instanceNames = [] }
   return instanceNames.length > 0 ? `${count}: ${instanceNames.join(', ')}` : count;
 }
 
+function describeLabels({ alertLabels = {} }: Regression): string {
+  return Object.entries(alertLabels)
+    .map(([name, value]) => `${name}=${value}`)
+    .join(', ');
+}
+
 const nameOfWork = (work: string) => (work === 'compilation' ? 'JIT compilation' : work.replaceAll('-', ' '));
 
 /** The effects of a finding on the runtime. */
@@ -51,6 +57,7 @@ export function RegressionFacts({ regression }: { regression: Regression }) {
   const { type, kind, sinceMs, caller, endpoint, waiting, cost, unit, isNotice } = regression;
   const everywhere = regression.function === ALL_FUNCTIONS;
   const notes = notesOf(regression).join(' · ');
+  const where = describeLabels(regression);
   const call = regression.call || (caller && regression.function);
   return (
     <section class="card regression-facts" aria-label="Facts">
@@ -65,6 +72,7 @@ export function RegressionFacts({ regression }: { regression: Regression }) {
           ],
           sizeOf(regression),
           [kind === 'deploy' ? 'Deploy' : 'Change', describeOnset(regression)],
+          ...(where ? [['Deployment', where] as const] : []),
           ['Affected', describeAffected(regression)],
           ['Since', formatInstant(sinceMs, utc.value)],
           ['Profile', type.title],

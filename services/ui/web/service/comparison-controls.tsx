@@ -4,6 +4,7 @@ import { SeparateFilters } from '../components/baseline';
 import type { OfSides } from '../components/comparison-timeline';
 import { deployAddress, useDeploys } from '../components/deploys';
 import { Incomplete } from '../components/side-summary';
+import { inDeployment } from '../state/deployment';
 import { useLoad } from '../state/load';
 import { location, set } from '../state/location';
 import { pickedSides } from '../state/picked-sides';
@@ -24,7 +25,7 @@ function OtherBaselines({ selection }: { selection: Selection }) {
       The baseline has too few profiles.
       {deploy && (
         <a href={deployAddress(selection, deploy, selection.range)} data-page>
-          Compare before and after the deploy of {deploy.version}
+          Compare before and after the deploy of {deploy.version + inDeployment(deploy.deployment)}
         </a>
       )}
       <button

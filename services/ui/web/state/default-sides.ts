@@ -6,6 +6,7 @@ import { RECORDER_SCOPE, SCOPE_LABELS } from '../query/constants';
 import { lastDeploy } from '../query/glance';
 import { lastTwoRuns, runsOf } from '../query/runs';
 import { DAY, MINUTE, type Period } from '../query/time';
+import { withinDeployment } from './deployment';
 import { useLoad } from './load';
 import { location, set } from './location';
 import { AUTO, type Picked } from './picked-sides';
@@ -41,7 +42,8 @@ async function ofDeploy({ type, selector, range }: Selection, signal: AbortSigna
   if (!deploy?.previousVersion || deploy.timeMs <= range.start) return undefined;
   // The sides of a deploy would replace the user's filter on the version.
   if (choice.matchers.some(({ name }) => name === deploy.versionLabel)) return undefined;
-  const of = (version: string) => writeQuery(withLabel(choice, deploy.versionLabel, '=', version));
+  const within = withinDeployment(choice, deploy.deployment);
+  const of = (version: string) => writeQuery(withLabel(within, deploy.versionLabel, '=', version));
   return { picked: 'deploy', against: SAME, leftQuery: of(deploy.previousVersion), rightQuery: of(deploy.version) };
 }
 

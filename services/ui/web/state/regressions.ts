@@ -5,6 +5,7 @@ import { type Current, type Regression, readReport, type Search } from '../api/r
 import { SAME_START_MS } from '../query/constants';
 import { HOUR, MINUTE, type Period, parseTime } from '../query/time';
 import { type Analysis, analysisOf } from './analysis';
+import { deploymentParams, isInDeployment, isNamedBy, readDeployment } from './deployment';
 import { type Loaded, useLoad } from './load';
 import { href, location } from './location';
 import { readQuery, writeQuery } from './selection';
@@ -42,6 +43,7 @@ export function regressionAddress(one: Finding): string {
     since: String(one.sinceMs),
     version: one.version,
     workload: one.workload,
+    ...deploymentParams(one.deployment),
     notice: one.isNotice ? '1' : '',
     ...(period && { from: String(period.start), until: String(period.end) }),
     tenant: params.get('tenant'),
@@ -51,6 +53,8 @@ export function regressionAddress(one: Finding): string {
 
 /** The regression that an address names. `since` is 0 if it names no time. */
 export interface Wanted extends Pick<Regression, 'service' | 'function' | 'file' | 'version' | 'workload'> {
+  /** The values of its deployment, by their groups. */
+  deployment: Record<string, string>;
   since: number;
   type: string;
   /** Selects the profiles to analyse. */
@@ -74,6 +78,7 @@ export function readWanted(): Wanted {
     file: text('file'),
     version: text('version'),
     workload: text('workload'),
+    deployment: readDeployment(params),
     since,
     // A query that names a type makes it the main measure, which has other rules.
     query: writeQuery({
@@ -107,8 +112,11 @@ function pickNamed(all: readonly Regression[], wanted: Wanted, isNamed: (one: Re
       isNamed(one) &&
       (!wanted.version || one.version === wanted.version) &&
       (!wanted.workload || !one.workload || one.workload === wanted.workload) &&
+      isInDeployment(one.deployment, wanted.deployment) &&
       (!wanted.since || Math.abs(one.sinceMs - wanted.since) <= SAME_START_MS),
   );
+  const rank = ({ deployment }: Regression) => Number(!isNamedBy(deployment, wanted.deployment));
+  fitting.sort((a, b) => rank(a) - rank(b));
   // An address without a time means the current regression, and the open ones are first.
   return (wanted.since ? fitting.find(({ version = '' }) => version === wanted.version) : undefined) ?? fitting[0];
 }

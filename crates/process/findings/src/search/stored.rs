@@ -22,6 +22,7 @@ pub(super) async fn mark_accepted(context: &Context, caller: &Caller, report: &m
             tracing::warn!(%tenant, %fault, "cannot read the accepted regressions");
             Vec::new()
         });
+        report.regressions.iter_mut().chain(&mut report.notices).for_each(|one| one.keep_id_of(&stored));
         apply_acceptance(&stored, &mut report.regressions);
         apply_acceptance(&stored, &mut report.notices);
     }
@@ -66,6 +67,7 @@ fn was_examined(finding: &Regression, report: &RegressionReport) -> bool {
             && check.profile_type == finding.profile_type
             && agree(&check.container, &finding.container)
             && agree(&check.workload, &finding.workload)
+            && check.deployment.may_be(&finding.deployment)
     })
 }
 

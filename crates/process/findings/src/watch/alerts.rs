@@ -9,7 +9,7 @@ use flamestore_model::{Fault, TenantId};
 use flamestore_server::outbound::{Destination, Outbound};
 use serde_json::{Value, json};
 
-use super::gauges::{LABEL_NAMES, label_values};
+use super::gauges::labels_of;
 use super::state::Tracked;
 use crate::metrics::RegressionMetrics;
 
@@ -78,7 +78,7 @@ impl Alertmanagers {
     fn alert(&self, tenant: &TenantId, tracked: &Tracked, now_ms: i64) -> Value {
         let finding = &tracked.regression;
         let mut labels = json!({"alertname": "ProfileRegression", "severity": "warning"});
-        for (name, value) in LABEL_NAMES.into_iter().zip(label_values(tenant, finding)) {
+        for (name, value) in labels_of(tenant, finding) {
             if !value.is_empty() {
                 labels[name] = value.into();
             }
@@ -98,6 +98,9 @@ impl Alertmanagers {
         });
         if let Some(remedy) = &finding.remedy {
             alert["annotations"]["remedy"] = remedy.as_str().into();
+        }
+        if !finding.instance_names.is_empty() {
+            alert["annotations"]["instances"] = finding.instance_names.join(", ").into();
         }
         if link.starts_with("http") {
             alert["generatorURL"] = link.into();

@@ -12,16 +12,17 @@ use flamestore_analysis::regressions::{
     Subject,
 };
 use flamestore_analysis::{Caller, Queriers};
-use flamestore_detect::{BASELINE_MS, PreCheck};
+use flamestore_detect::{BASELINE_MS, PreCheck, Recheck};
 use flamestore_model::{Completeness, Fault, FaultId, Matcher, Missing, QuantityKind, Selector, TenantId};
 use flamestore_report::current::WatchedServices;
-use flamestore_report::regressions::{Regression, is_lock_time};
+use flamestore_report::regressions::is_lock_time;
 use flamestore_server::Context;
 use flamestore_tasks::Pacing;
 use futures::future::join_all;
 
 use super::demo::DEMO_LABEL;
 use super::state::{Observation, Tracked, has_ended};
+use super::subject_key::SubjectKey;
 use crate::link::link;
 use crate::metrics::RegressionMetrics;
 
@@ -33,50 +34,13 @@ const SETTLING: Duration = Duration::from_secs(30);
 const CATCH_UP_DIVISOR: u32 = 10;
 /// An evaluation pauses for other queries for at most the interval divided by this number.
 const PAUSE_DIVISOR: u32 = 10;
+/// A deployment that may have gained a label is analysed this often, because its screen does not know its baseline.
+const RELABELLED_INTERVAL_MS: i64 = 10 * 60_000;
 /// Maximum number of services that one request screens.
 const BATCH_SERVICES: usize = 100;
 
 /// Maximum number of stored names of services that are not judged.
 const MAX_NAMED_SERVICES: usize = 20;
-
-/// A subject as findings name it.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct SubjectKey {
-    service: String,
-    container: Option<String>,
-    profile_type: String,
-    workload: Option<String>,
-}
-
-impl SubjectKey {
-    fn of_subject(subject: &Subject) -> Self {
-        let profile_type = subject.profile_type.to_string();
-        SubjectKey {
-            service: subject.service.clone(),
-            container: subject.container_name(),
-            profile_type,
-            workload: subject.workload_name(),
-        }
-    }
-
-    /// A finding of version 0.4 names no workload. If its service has several, it is not rechecked until an analysis names one.
-    fn of_finding(finding: &Regression, subjects: &BTreeMap<SubjectKey, Subject>) -> Self {
-        let key = SubjectKey {
-            service: finding.service.clone(),
-            container: finding.container.clone(),
-            profile_type: finding.profile_type.clone(),
-            workload: finding.workload.clone(),
-        };
-        let covered: Vec<&SubjectKey> =
-            subjects.range(key.clone()..).map(|(next, _)| next).take_while(|next| key.covers(next)).collect();
-        if let [only] = covered[..] { only.clone() } else { key }
-    }
-
-    /// A key without a workload covers all workloads.
-    fn covers(&self, other: &SubjectKey) -> bool {
-        self == other || *self == (SubjectKey { workload: None, ..other.clone() })
-    }
-}
 
 type Batch<'a> = &'a [(&'a SubjectKey, &'a Subject)];
 
@@ -87,6 +51,7 @@ pub(super) type Screens = BTreeMap<SubjectKey, Screened>;
 pub(super) struct Screened {
     state: ScreenState,
     due: Option<Due>,
+    added_ms: i64,
     analysed_ms: i64,
     /// The time from which the service has a baseline. `None` if it has one, but was not analysed yet.
     judged_from_ms: Option<i64>,
@@ -170,6 +135,7 @@ impl<'a> Evaluation<'a> {
         screens.retain(|key, _| is_partial || subjects.contains_key(key));
         self.notice_baselines(screens).await;
         self.add_screens(screens, max_screens, &subjects).await;
+        self.analyse_relabelled_soon(screens, &subjects);
         let mut watched: Vec<_> = subjects.iter().filter(|(key, _)| screens.contains_key(*key)).collect();
         watched.sort_by_key(|(key, _)| &key.profile_type);
         let queriers = self.queriers.processes();
@@ -191,6 +157,9 @@ impl<'a> Evaluation<'a> {
             let observed = match subjects.get(&key) {
                 Some(subject) if tracked.is_open() => self.recheck(subject, tracked).await,
                 Some(_) => continue,
+                None if !is_partial && self.has_lost_deployment(&key, tracked, &subjects) => {
+                    Ok(Some(Observation::Rechecked { id: tracked.regression.id.clone(), result: Recheck::Ended }))
+                }
                 None => self.check_for_deletion(&key, tracked).await,
             };
             let observation = self.note(&key, observed).flatten();
@@ -202,6 +171,31 @@ impl<'a> Evaluation<'a> {
             self.services = Some(subjects.keys().map(|key| key.service.clone()).collect());
         }
         Ok(())
+    }
+
+    /// The series from before a new label are a subject for [`RECENT_MS`]. Only an analysis can tell that they are a baseline.
+    fn analyse_relabelled_soon(&self, screens: &mut Screens, subjects: &BTreeMap<SubjectKey, Subject>) {
+        for (key, screened) in screens {
+            if screened.added_ms > self.until_ms - RECENT_MS
+                && screened.analysed_ms <= self.until_ms - RELABELLED_INTERVAL_MS
+                && key.may_be_relabelled(subjects)
+            {
+                screened.due.get_or_insert(Due::CatchUp);
+            }
+        }
+    }
+
+    /// Returns whether the program of an open finding runs on, but not in its deployment, as after a preview was removed. That
+    /// also ends a finding of version 0.7 that no analysis of a deployment has confirmed.
+    fn has_lost_deployment(
+        &self,
+        key: &SubjectKey,
+        tracked: &Tracked,
+        subjects: &BTreeMap<SubjectKey, Subject>,
+    ) -> bool {
+        tracked.is_open()
+            && tracked.confirmed_at_ms < self.until_ms - RECENT_MS
+            && key.deployments(subjects).next().is_some()
     }
 
     /// A service is judged if it has a regression, or if one of its rates has a baseline and enough samples. Levels, locks and
@@ -233,7 +227,9 @@ impl<'a> Evaluation<'a> {
         }
         let all: BTreeSet<&str> = subjects.keys().map(|key| &*key.service).collect();
         let waiting: Vec<&str> = all.difference(&judged).copied().collect();
+        let deployments = BTreeSet::from_iter(subjects.keys().map(|key| (&key.service, &key.deployment)));
         WatchedServices {
+            further_deployments: deployments.len() - all.len(),
             judged: all.len() - waiting.len(),
             not_judged: waiting.len(),
             not_judged_names: waiting.into_iter().take(MAX_NAMED_SERVICES).map(str::to_owned).collect(),
@@ -366,7 +362,8 @@ impl<'a> Evaluation<'a> {
             let age_ms = if has_history { PreCheck::SHORT_HISTORY_MS } else { 0 };
             let judged_from_ms = (!has_baseline).then_some(self.until_ms + PreCheck::JUDGED_HISTORY_MS - age_ms);
             let due = has_history.then_some(Due::CatchUp);
-            screens.insert(key.clone(), Screened { due, judged_from_ms, ..Screened::default() });
+            screens
+                .insert(key.clone(), Screened { due, judged_from_ms, added_ms: self.until_ms, ..Screened::default() });
         }
     }
 

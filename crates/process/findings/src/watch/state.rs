@@ -20,8 +20,7 @@ use alerting::AlertName;
 pub(super) use alerting::AlsoAlerting;
 use renames::is_far_larger;
 
-/// Maximum number of findings of a tenant, and of bytes in their function names.
-const MAX_FINDINGS: usize = 200;
+/// Maximum number of bytes in the function names of a tenant's findings.
 const MAX_NAME_BYTES: usize = 512 << 10;
 const KEEP_RESOLVED_MS: i64 = 86_400_000;
 /// A finding expires if no data has confirmed it for this long. Its service was probably shut down.
@@ -298,6 +297,7 @@ impl Findings {
         let mut all: Vec<Candidate> = Vec::new();
         for mut candidate in analysis.iter().cloned() {
             let stored = self.tracked.iter().map(|known| &known.regression);
+            candidate.regression.keep_id_of(stored.clone());
             candidate.regression.avoid_id_of_namesake(stored.chain(all.iter().map(|other| &other.regression)));
             all.push(candidate);
         }
@@ -348,7 +348,8 @@ impl Findings {
     /// Drops resolved findings, then accepted ones, then open ones that matter less than `new`. Returns whether it fits.
     fn make_room(&mut self, new: &Regression) -> bool {
         let name_bytes = |all: &[Tracked]| all.iter().map(Tracked::name_bytes).sum::<usize>();
-        while self.tracked.len() >= MAX_FINDINGS || name_bytes(&self.tracked) >= MAX_NAME_BYTES {
+        let max_findings = self.services.clone().unwrap_or_default().max_findings();
+        while self.tracked.len() >= max_findings || name_bytes(&self.tracked) >= MAX_NAME_BYTES {
             self.sort();
             let gives_way = |last: &Regression| match last.state {
                 RegressionState::Resolved => true,

@@ -46,6 +46,7 @@ impl StoredHistory<'_> {
                     service: self.subject.service.clone(),
                     container: self.subject.container_name(),
                     workload: self.subject.workload_name(),
+                    deployment: self.deployment.clone(),
                     version: rollout.version,
                     previous_version: rollout.previous.filter(|version| !version.is_empty()),
                     version_label: label.clone(),

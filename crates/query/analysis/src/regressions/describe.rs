@@ -49,6 +49,8 @@ impl StoredHistory<'_> {
             service: service.clone(),
             container: self.subject.container_name(),
             workload: self.subject.workload_name(),
+            deployment: self.deployment.clone(),
+            alert_labels: self.alert_labels(found),
             profile_type: profile_type.to_string(),
             function: found.function.clone(),
             caller: found.caller.clone(),
@@ -90,6 +92,9 @@ impl StoredHistory<'_> {
         }
         if details::may_be_confined(found) {
             self.confine(found, &mut regression).await?;
+        }
+        if regression.instance_names.is_empty() {
+            regression.instance_names = unless_refused("instances", self.canary_instances(found).await)?;
         }
         let mut remedy = None;
         if cost_unit == CORES && details::has_function(found) {

@@ -20,11 +20,13 @@ use flamestore_model::{
     Fault, LabelQuery, LabelSet, LabelsWanted, Matcher, ProfileType, Select, Selector, SeriesPoints, TimeRange,
     TreeQuery, TypeWanted, value_of,
 };
+use flamestore_report::regressions::Deployment;
 use flamestore_tasks::blocking;
 use flamestore_verdict::labels::{
     VersionLabel, group_name, has_endpoints, instance_label, labels_of, may_restart, misses_leaks, other_labels,
     splits_processes, version_label, warms_up_slowly,
 };
+use flamestore_verdict::regressions::deployments::mixes_deployments;
 use flamestore_verdict::regressions::digests::{Digests, Images, images_by_version};
 use flamestore_verdict::regressions::{subjects, workloads};
 
@@ -44,12 +46,19 @@ const MAX_INSTANCES: usize = 1_000;
 /// A longer range may start long before the first profile.
 const LONG_RANGE_MS: i64 = 3 * 86_400_000;
 
-/// The points of a subject in a range, read together with those of other subjects.
-#[derive(Clone)]
-pub(super) struct LoadedPoints {
+/// The points of all deployments of a program in a range, read together with those of other programs.
+pub(super) struct ProgramPoints<'a> {
     pub(super) from_ms: i64,
     pub(super) until_ms: i64,
-    pub(super) series: Arc<[SeriesPoints]>,
+    pub(super) series: Vec<&'a SeriesPoints>,
+}
+
+/// The part of [`ProgramPoints`] that belongs to a subject.
+#[derive(Clone)]
+struct LoadedPoints {
+    from_ms: i64,
+    until_ms: i64,
+    series: Arc<[SeriesPoints]>,
 }
 
 /// The profiles of a subject.
@@ -59,6 +68,15 @@ pub(super) struct StoredHistory<'a> {
     pub(super) subject: Subject,
     /// The service, and the conditions of the request that are about neither the type nor the version.
     selector: Selector,
+    pub(super) deployment: Deployment,
+    /// The history is that of another subject, which has the labels that `deployment` has now.
+    pub(super) is_part_of_another: bool,
+    /// Before this time, the selector includes another deployment.
+    pub(super) own_from_ms: Option<i64>,
+    /// The series belong to several deployments. The screen leaves this unset.
+    pub(super) mixes_deployments: bool,
+    /// The combinations of the labels of versions and of those that alerts get. The screen leaves this empty.
+    pub(super) labels_for_alerts: Vec<LabelSet>,
     pub(super) version_label: Option<String>,
     /// The number of values of the version label. Its absence counts as one.
     pub(super) versions: usize,
@@ -104,6 +122,10 @@ impl Session {
         let (mut history, select) = self.history_without_labels(subject, request, lookback_ms, false).await?;
         let (series, period) = self.series_and_period(select).await?;
         let series = history.select_workload(series);
+        let series =
+            history.select_deployment(series, request.from_ms.saturating_sub(lookback_ms), request.until_ms).await?;
+        history.mixes_deployments = mixes_deployments(&subject.deployment, &series, &self.limits.deployment_labels);
+        history.remember_alert_labels(&series);
         history.period = period;
         history.choose_labels(&series, known_label);
         history.misses_leaks = misses_leaks(&series);
@@ -123,7 +145,9 @@ impl Session {
         let has_history = self.limits.tenants.iter().any(|tenant| tenant.summaries_from_nanos.is_some());
         let (mut history, select) = self.history_without_labels(subject, request, lookback_ms, has_history).await?;
         let names = [DIGEST_LABEL, TAG_LABEL, WORKLOAD_LABEL].map(str::to_owned);
-        let names = [&self.limits.version_labels[..], &names, &[names::SERVICE_NAME.to_owned()]].concat();
+        let mut names = [&self.limits.version_labels[..], &names, &[names::SERVICE_NAME.to_owned()]].concat();
+        let dividing = self.limits.deployment_labels.iter().filter(|group| subject.deployment.contains_key(&group[0]));
+        names.extend(dividing.flatten().cloned());
         let mut series = self.labels(LabelQuery { select: select.clone(), wanted: LabelsWanted::Of(names) }).await?;
         // If one of these labels has appeared later, the pods tell which series belong together.
         let has_appeared = |name| BTreeSet::from_iter(series.iter().map(|set| value_of(set, name).is_some())).len() > 1;
@@ -131,6 +155,8 @@ impl Session {
             series = self.labels(LabelQuery { select, wanted: LabelsWanted::All }).await?;
         }
         let series = history.select_workload(series);
+        let series =
+            history.select_deployment(series, request.from_ms.saturating_sub(lookback_ms), request.until_ms).await?;
         history.choose_labels(&series, None);
         Ok(history)
     }
@@ -164,15 +190,18 @@ impl Session {
     pub(super) fn history_with(
         &self,
         subject: &Subject,
-        points: LoadedPoints,
+        points: ProgramPoints<'_>,
         known_label: Option<&str>,
     ) -> StoredHistory<'_> {
         let mut history = self.open_history(subject, Vec::new());
         let series: Vec<LabelSet> =
             points.series.iter().map(|series| series.labels.iter().cloned().collect()).collect();
         let series = history.select_workload(series);
+        let series = history.select_labelled_deployment(series);
         history.choose_labels(&series, known_label);
-        history.loaded = Some(points);
+        let own =
+            points.series.into_iter().filter(|series| history.selector.matches(&series.labels)).cloned().collect();
+        history.loaded = Some(LoadedPoints { from_ms: points.from_ms, until_ms: points.until_ms, series: own });
         history
     }
 
@@ -198,6 +227,11 @@ impl Session {
             session: self,
             subject: subject.clone(),
             selector,
+            deployment: Deployment::default(),
+            is_part_of_another: false,
+            own_from_ms: None,
+            mixes_deployments: false,
+            labels_for_alerts: Vec::new(),
             version_label: None,
             versions: 0,
             digests: Digests::default(),
@@ -222,9 +256,15 @@ impl Session {
 
 impl StoredHistory<'_> {
     /// Narrows the selector to the workload of the subject. Returns the series that remain.
-    fn select_workload(&mut self, mut series: Vec<LabelSet>) -> Vec<LabelSet> {
+    fn select_workload(&mut self, series: Vec<LabelSet>) -> Vec<LabelSet> {
         let Some(name) = &self.subject.workload else { return series };
-        for condition in workloads::conditions(name, &series) {
+        let conditions = workloads::conditions(name, &series);
+        self.narrow(conditions, series)
+    }
+
+    /// Adds conditions to the selector. Returns the series that meet them.
+    pub(super) fn narrow(&mut self, conditions: Vec<Matcher>, mut series: Vec<LabelSet>) -> Vec<LabelSet> {
+        for condition in conditions {
             series.retain(|set| workloads::holds(&condition, set));
             if !self.selector.matchers.contains(&condition) {
                 self.selector.matchers.push(condition);
@@ -340,6 +380,7 @@ impl StoredHistory<'_> {
     }
 
     fn readable_between(&self, from_ms: i64, until_ms: i64) -> Option<TimeRange> {
+        let from_ms = self.own_from_ms.map_or(from_ms, |own_ms| own_ms.max(from_ms));
         let limits = &self.session.limits;
         if self.reads_summaries && from_ms < until_ms {
             return limits.moved_back(TimeRange::from_millis(from_ms, until_ms), 0);

@@ -1,8 +1,8 @@
 //! Reads the counts of requests for the findings of a detection. The crate `verdict` has the rules that they are tested by.
 
 use flamestore_compare::Sides;
-use flamestore_detect::{BASELINE_MS, Detection, Evidence, Finding, HistoryScope, Recheck};
-use flamestore_model::Fault;
+use flamestore_detect::{BASELINE_MS, Detection, Evidence, Finding, HistoryScope, Method, Recheck};
+use flamestore_model::{Fault, Selector};
 use flamestore_report::traffic::TrafficChange;
 use flamestore_verdict::regressions::requests::{self, RECENT_MS, TrafficRemark};
 use flamestore_verdict::traffic::all_requests::Circumstances;
@@ -56,6 +56,17 @@ impl StoredHistory<'_> {
             detection.load_change = None;
         }
         Ok(requests::without_findings(remarks, &detection.regressions))
+    }
+
+    /// Returns whether the service has several deployments, and counts that have none of the labels that tell them apart.
+    pub(super) async fn has_undivided_counts(&self, from_ms: i64, until_ms: i64) -> Result<bool, Fault> {
+        let Some(selector) = &self.deployment.selector else { return Ok(false) };
+        if !matches!(self.measure().method, Method::Shares { .. }) {
+            return Ok(false);
+        }
+        let conditions = Selector::parse(selector)?.matchers;
+        let counted = Box::pin(self.counted(from_ms, until_ms)).await?;
+        Ok(counted.is_some_and(|it| !conditions.iter().any(|condition| it.counts.has_label(&condition.name))))
     }
 
     /// Returns whether the requests of a finding about all of them still cost more.

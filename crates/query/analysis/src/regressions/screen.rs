@@ -9,13 +9,14 @@ use flamestore_contract::Query;
 use flamestore_detect::{BASELINE_MS, Evidence, Finding, PreCheck, Recheck, recheck};
 use flamestore_flamegraph::TreeLabels;
 use flamestore_flamegraph::quantity::near_range;
+use flamestore_model::kubernetes::WORKLOAD_LABEL;
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, Kind, Matcher, Selector, SeriesPoints, TreeQuery};
 use flamestore_report::regressions::Regression;
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
-use super::history::{LoadedPoints, StoredHistory};
+use super::history::{ProgramPoints, StoredHistory};
 use super::rebuilds::Described;
 use super::{RegressionRequest, Subject};
 use crate::quantities::without_end;
@@ -103,18 +104,17 @@ impl Session {
         ScreenRequest { subjects, until_ms }: ScreenRequest,
     ) -> Result<Vec<ScreenOutcome>, Fault> {
         let from_ms = subjects.iter().map(|(_, state)| state.screen.next_from_ms(until_ms)).min().unwrap_or(until_ms);
-        let mut loaded = self.points_of(&subjects, from_ms, until_ms).await.ok().filter(|_| !self.has_missed_data());
+        let loaded = self.points_of(&subjects, from_ms, until_ms).await.ok().filter(|_| !self.has_missed_data());
         let mut outcomes = Vec::new();
         let deadline = Instant::now() + MAX_SCREEN_TIME;
         for (subject, state) in subjects {
             let selector = subject.selector();
-            let series = loaded.as_mut().map(|all| {
-                let of_service = all.entry(subject.service.clone()).or_default();
-                of_service
-                    .extract_if(.., |series| selector.matches(&series.labels) && subject.has_workload_of(series))
-                    .collect()
-            });
-            let points = series.map(|series| LoadedPoints { from_ms, until_ms, series });
+            let is_of_program = |series: &&SeriesPoints| {
+                selector.matches(&series.labels) && subject.may_have_workload(series.labels.get(WORKLOAD_LABEL))
+            };
+            let of_service = loaded.as_ref().map(|all| all.get(&subject.service).into_iter().flatten());
+            let points =
+                of_service.map(|all| ProgramPoints { from_ms, until_ms, series: all.filter(is_of_program).collect() });
             let session = self.fork();
             outcomes.push(match session.advance(&subject, state, points, until_ms).await {
                 Ok(_) if session.has_missed_data() => ScreenOutcome::Partial,
@@ -153,7 +153,7 @@ impl Session {
         &self,
         subject: &Subject,
         mut state: ScreenState,
-        points: Option<LoadedPoints>,
+        points: Option<ProgramPoints<'_>>,
         until_ms: i64,
     ) -> Result<ScreenOutcome, Fault> {
         let known_label = state.version_label.as_deref();

@@ -7,9 +7,10 @@ use flamestore_model::labels::names;
 use flamestore_model::senders::USUAL_DURATION_MS;
 use flamestore_model::short_types::StoredTypes;
 use flamestore_model::{
-    Fault, LabelQuery, LabelSet, LabelsWanted, Matcher, ProfileType, Select, Selector, SeriesPoints, requests, value_of,
+    Fault, LabelQuery, LabelSet, LabelsWanted, Matcher, ProfileType, Select, Selector, requests, value_of,
 };
-use flamestore_report::regressions::{CheckStatus, ServiceCheck, UnexaminedType};
+use flamestore_report::regressions::{CheckStatus, Deployment, ServiceCheck, UnexaminedType};
+use flamestore_verdict::regressions::deployments::{DeploymentKey, deployments_in};
 use flamestore_verdict::regressions::subjects::{ChosenTypes, choose_types, container_label, usual_types};
 use flamestore_verdict::regressions::workloads;
 use serde::{Deserialize, Serialize};
@@ -17,7 +18,7 @@ use serde::{Deserialize, Serialize};
 use super::{RegressionRequest, deploys};
 use crate::caller::Caller;
 
-/// One profile type of one service.
+/// One profile type of one deployment of a service.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Subject {
     pub service: String,
@@ -26,6 +27,9 @@ pub struct Subject {
     /// Set if the service has workloads. It is empty for the series that belong to none.
     #[serde(default)]
     pub workload: Option<String>,
+    /// Empty for all deployments together.
+    #[serde(default)]
+    pub deployment: DeploymentKey,
     pub profile_type: ProfileType,
     /// Its findings are [notices](flamestore_report::regressions::Regression::is_notice).
     #[serde(default)]
@@ -45,16 +49,22 @@ impl Subject {
             service: service.to_owned(),
             container: None,
             workload: None,
+            deployment: DeploymentKey::new(),
             profile_type,
             is_further_measure: false,
         }
     }
 
+    /// Only an examination knows the other deployments, so this one is named by all its values.
     pub fn check(&self, status: CheckStatus, reason: Option<String>) -> ServiceCheck {
+        let mut labels = self.deployment.clone();
+        labels.retain(|_, value| !value.is_empty());
+        let name = (!labels.is_empty()).then(|| Vec::from_iter(labels.values().cloned()).join(", "));
         ServiceCheck {
             service: self.service.clone(),
             container: self.container_name(),
             workload: self.workload_name(),
+            deployment: Deployment { labels, name, selector: None },
             profile_type: self.profile_type.to_string(),
             status,
             reason,
@@ -71,16 +81,16 @@ impl Subject {
     }
 
     /// Returns the fields that all profile types of a program share.
-    pub fn program(&self) -> (&str, Option<&Container>, Option<&str>) {
-        (&self.service, self.container.as_ref(), self.workload.as_deref())
+    pub fn program(&self) -> (&str, Option<&Container>, Option<&str>, &DeploymentKey) {
+        (&self.service, self.container.as_ref(), self.workload.as_deref(), &self.deployment)
     }
 
-    pub(super) fn has_workload_of(&self, series: &SeriesPoints) -> bool {
-        let name = workloads::name_of(series.labels.get(WORKLOAD_LABEL).unwrap_or_default());
-        self.workload.as_deref().is_none_or(|own| own == name)
+    /// A series without the label `workload` may belong to any.
+    pub(super) fn may_have_workload(&self, value: Option<&str>) -> bool {
+        self.workload.as_deref().zip(value).is_none_or(|(own, value)| own == workloads::name_of(value))
     }
 
-    /// Selects the series of its service and container, of all types and workloads.
+    /// Selects the series of its service and container, of all types, workloads and deployments.
     pub(super) fn selector(&self) -> Selector {
         let container = self.container.iter().map(|Container { label, name }| Matcher::equal(label, name));
         container.fold(Selector::default().and(Matcher::equal(names::SERVICE_NAME, &self.service)), Selector::and)
@@ -134,7 +144,7 @@ impl Caller {
         self.divide(changed.filter_map(subject).collect(), &request, deploys::LOOKBACK_MS).await
     }
 
-    /// Divides the subjects by container and by workload.
+    /// Divides the subjects by container, by workload and by deployment.
     async fn divide(
         &self,
         subjects: Vec<Subject>,
@@ -146,6 +156,10 @@ impl Caller {
         }
         let mut labels: Vec<String> =
             CONTAINER_LABELS.into_iter().chain(NAMESPACE_LABELS).chain([WORKLOAD_LABEL]).map(str::to_owned).collect();
+        let groups = &self.limits.deployment_labels;
+        labels.extend(groups.concat());
+        labels.sort();
+        labels.dedup();
         let mut series = self.service_series(request, lookback_ms, &labels).await?;
         if lacks_some_workloads(&series) {
             labels.push(workloads::POD_LABEL.to_owned());
@@ -162,12 +176,12 @@ impl Caller {
             let sets = by_subject.get(&[subject.service.as_str(), &profile_type]).cloned().unwrap_or_default();
             let found = containers(&sets);
             if found.is_empty() {
-                divided.extend(by_workload(subject.clone(), &sets));
+                divided.extend(by_workload(subject.clone(), &sets, groups));
             }
             for container in found {
                 let mut own = sets.clone();
                 own.retain(|set| value_of(set, &container.label).unwrap_or_default() == container.name);
-                divided.extend(by_workload(Subject { container: Some(container), ..subject.clone() }, &own));
+                divided.extend(by_workload(Subject { container: Some(container), ..subject.clone() }, &own, groups));
             }
         }
         // The sort is stable, so the CPU type of each program stays first.
@@ -203,9 +217,26 @@ fn lacks_some_workloads(series: &[LabelSet]) -> bool {
     })
 }
 
-fn by_workload(subject: Subject, series: &[&LabelSet]) -> Vec<Subject> {
-    let Some(names) = workloads::to_examine(series) else { return vec![subject] };
-    names.into_iter().map(|name| Subject { workload: Some(name.to_owned()), ..subject.clone() }).collect()
+fn by_workload(subject: Subject, series: &[&LabelSet], groups: &[Vec<String>]) -> Vec<Subject> {
+    let Some(names) = workloads::to_examine(series) else { return by_deployment(subject, series, groups) };
+    let mut divided = Vec::new();
+    for name in names {
+        let of_workload = Subject { workload: Some(name.to_owned()), ..subject.clone() };
+        let candidates =
+            series.iter().copied().filter(|set| of_workload.may_have_workload(value_of(set, WORKLOAD_LABEL)));
+        let candidates = Vec::from_iter(candidates.cloned());
+        let conditions = workloads::conditions(name, &candidates);
+        let own = Vec::from_iter(candidates.iter().filter(|set| conditions.iter().all(|it| workloads::holds(it, set))));
+        divided.extend(by_deployment(of_workload, &own, groups));
+    }
+    divided
+}
+
+fn by_deployment(subject: Subject, series: &[&LabelSet], groups: &[Vec<String>]) -> Vec<Subject> {
+    if series.is_empty() {
+        return vec![subject];
+    }
+    deployments_in(series, groups).into_iter().map(|deployment| Subject { deployment, ..subject.clone() }).collect()
 }
 
 /// Returns the containers of a service if it has several.

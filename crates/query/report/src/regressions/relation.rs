@@ -74,10 +74,13 @@ impl Regression {
         if self.has_program_of(other) { self.identity().relation(&other.identity()) } else { Relation::Other }
     }
 
+    /// Returns whether two findings are about one service, container, workload and deployment.
     pub fn has_program_of(&self, other: &Regression) -> bool {
         // Findings of versions up to 0.4 name no workload.
         let share_workload = self.workload == other.workload || self.workload.is_none() || other.workload.is_none();
-        (&self.service, &self.container) == (&other.service, &other.container) && share_workload
+        (&self.service, &self.container) == (&other.service, &other.container)
+            && share_workload
+            && self.deployment.may_be(&other.deployment)
     }
 
     /// Returns whether this is a notice that repeats another finding, as more wall time repeats more CPU time. Of two notices, the

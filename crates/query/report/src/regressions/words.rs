@@ -265,6 +265,7 @@ impl Regression {
         if let Some(container) = self.container.as_ref().filter(|name| !name.is_empty()) {
             headline += &format!(" (container {container})");
         }
+        headline += &self.deployment.suffix();
         let has_ended = self.ended_ms.is_some();
         let (present, past) = match self.find_topic() {
             Topic::Leak => ("grows ", "grew "),

@@ -18,7 +18,7 @@ const MIN_PART_OF_LARGEST: f64 = 0.25;
 /// The risen instances must have this part of the growth. One that stands out while all others grow too does not.
 const MIN_PART_OF_GROWTH: f64 = 0.75;
 /// Nine names would tell a reader no more than "many".
-const MAX_NAMED: usize = 8;
+pub const MAX_NAMED: usize = 8;
 
 /// The function in one instance, or in the mean of all.
 struct Instance<'a> {

@@ -10,6 +10,8 @@
 //! 3. It has *too little data* if no service got the version, if one has run it for too short a time, or if the search
 //!    could make no statement about one.
 //! 4. It *passes*.
+//!
+//! Each deployment that got the version counts, so the outcome is that of the worst.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -17,7 +19,7 @@ use std::time::Duration;
 use flamestore_model::kubernetes::short_digest;
 use flamestore_model::time_text::rfc3339;
 use flamestore_model::{ProfileType, QuantityKind};
-use flamestore_report::gate::{RolloutOutcome, RolloutResult};
+use flamestore_report::gate::{RolloutOutcome, RolloutResult, listed};
 use flamestore_report::regressions::{
     CheckStatus, DeployMark, Regression, RegressionKind, RegressionReport, RegressionState, ServiceCheck,
 };
@@ -75,7 +77,7 @@ impl RolloutGate {
         } else if let Some(lack) = self.lack_of_data(report) {
             RolloutResult { outcome: RolloutOutcome::TooLittleData, text: format!("too little data: {lack}") }
         } else {
-            RolloutResult { outcome: RolloutOutcome::Passes, text: "no regression was found".to_owned() }
+            RolloutResult { outcome: RolloutOutcome::Passes, text: self.passing_words(report) }
         }
     }
 
@@ -84,6 +86,20 @@ impl RolloutGate {
         let notices: &[Regression] = if self.counts_notices { &report.notices } else { &[] };
         let mut findings = report.regressions.iter().chain(locks).chain(notices);
         findings.find(|one| self.counts_state(one) && (one.is_stored || !is_in_partial_data(one, report)))
+    }
+
+    /// Names the deployments that were judged, because others may not have the version yet.
+    fn passing_words(&self, report: &RegressionReport) -> String {
+        let mut judged = Vec::from_iter(&report.services);
+        if let Some(version) = &self.version {
+            let versions = versions_meant(version, &report.deploys);
+            judged.retain(|check| running_time(check, &versions, &report.deploys).is_some());
+        }
+        if judged.iter().all(|check| check.deployment.name.is_none()) {
+            return "no regression was found".to_owned();
+        }
+        let names = BTreeSet::from_iter(judged.into_iter().map(ServiceCheck::program_name));
+        format!("no regression was found for {}", listed(&Vec::from_iter(names)))
     }
 
     fn counts_state(&self, finding: &Regression) -> bool {
@@ -128,7 +144,7 @@ impl RolloutGate {
 fn versions_meant(version: &str, deploys: &[DeployMark]) -> BTreeSet<String> {
     let mut newest = BTreeMap::new();
     for deploy in deploys.iter().filter(|one| one.image_tag.as_deref() == Some(version)) {
-        newest.insert((&deploy.service, &deploy.container, &deploy.workload), deploy.version.as_str());
+        newest.insert(deploy.program(), deploy.version.as_str());
     }
     newest.into_values().chain([version]).chain(short_digest(version)).map(str::to_owned).collect()
 }
@@ -159,7 +175,10 @@ fn running_time(check: &ServiceCheck, versions: &BTreeSet<String>, deploys: &[De
 }
 
 fn concerns(deploy: &DeployMark, check: &ServiceCheck) -> bool {
-    deploy.service == check.service && deploy.workload == check.workload && deploy.container == check.container
+    deploy.service == check.service
+        && deploy.workload == check.workload
+        && deploy.container == check.container
+        && deploy.deployment.may_be(&check.deployment)
 }
 
 /// Growth of memory takes hours to show, so a service with a rate, such as CPU time, needs enough data only for that.
@@ -190,6 +209,7 @@ fn is_in_partial_data(finding: &Regression, report: &RegressionReport) -> bool {
         check.status == CheckStatus::Partial
             && check.service == finding.service
             && check.workload == finding.workload
+            && check.deployment.may_be(&finding.deployment)
             && check.profile_type == finding.profile_type
     })
 }
@@ -223,6 +243,7 @@ mod tests {
             traffic: None,
             container: None,
             workload: None,
+            deployment: Default::default(),
             service: "app".into(),
             profile_type: profile_type.into(),
             status,
@@ -276,6 +297,33 @@ mod tests {
         assert!(fails(Regression { is_stored: true, ..Regression::default() }));
         assert!(fails(rolled_back.clone()));
         assert!(!fails(Regression { acceptance: Some(Default::default()), ..rolled_back }));
+    }
+
+    #[test]
+    fn only_the_deployments_that_got_the_version_decide() {
+        let deployment = |name: &str| serde_json::json!({"labels": {"environment": name}, "name": name});
+        let check = |name, status| {
+            serde_json::json!({
+                "service": "app", "deployment": deployment(name), "profileType": CPU, "status": status, "reason": "idle",
+            })
+        };
+        let result = |deployed: &[&str]| {
+            let deploy = |name: &&str| {
+                serde_json::json!({
+                    "service": "app", "deployment": deployment(name), "version": "2", "versionLabel": "version",
+                    "timeMs": 0, "lastMs": 1,
+                })
+            };
+            let checks = serde_json::json!([check("production", "examined"), check("staging", "insufficient")]);
+            let report = RegressionReport {
+                services: serde_json::from_value(checks).unwrap(),
+                deploys: serde_json::from_value(deployed.iter().map(deploy).collect()).unwrap(),
+                ..RegressionReport::default()
+            };
+            RolloutGate { version: Some("2".into()), ..RolloutGate::default() }.judge(&report).text
+        };
+        assert_eq!(result(&["production"]), "no regression was found for app in production");
+        assert_eq!(result(&["production", "staging"]), "too little data: app in staging: idle");
     }
 
     #[test]

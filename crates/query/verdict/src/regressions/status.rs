@@ -27,6 +27,9 @@ pub struct Examination<'a> {
     /// Not all short episodes were examined.
     pub has_more_episodes: bool,
     pub mixes_workloads: bool,
+    pub mixes_deployments: bool,
+    /// The service has counts of requests, but they lack the labels of its deployments.
+    pub has_undivided_counts: bool,
     pub versions: usize,
     pub load_change: Option<&'a LoadChange>,
     pub remarks: &'a [TrafficRemark],
@@ -91,6 +94,14 @@ impl Examination<'_> {
         }
         if self.mixes_workloads {
             limits.push("its many workloads are examined together: select one by its label");
+        }
+        if self.mixes_deployments {
+            limits.push("some of its many deployments are examined together: select one by its labels");
+        }
+        if self.has_undivided_counts {
+            limits.push(
+                "this deployment has no counts of requests: give the counts the labels that tell it from the others",
+            );
         }
         if self.versions > MAX_DEPLOYS {
             limits.push("only the latest of many versions are compared: use a shorter range");

@@ -1,0 +1,99 @@
+//! Tells where a service runs: its environment, its cluster and its namespace.
+
+use std::collections::BTreeMap;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{Regression, RegressionState};
+use crate::wording::id;
+
+/// One [deployment](findings.md#deployments) of a service. Each is examined alone.
+#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+pub struct Deployment {
+    /// The value of each group of `limits.deployment_labels`, such as `environment`. A value is empty if only other
+    /// deployments of the service have one.
+    #[serde(default)]
+    pub labels: BTreeMap<String, String>,
+    /// The values that tell it from the other deployments of the service, such as `production, eu-1`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub name: Option<String>,
+    /// Selects its profiles among those of the service. It is missing if there are no others.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub selector: Option<String>,
+}
+
+impl Deployment {
+    pub fn is_unknown(&self) -> bool {
+        self.labels.is_empty()
+    }
+
+    /// Returns whether no group has different values. A deployment stays the same when it gains a label, and a finding of
+    /// version 0.7, which has none, may be of any.
+    pub fn may_be(&self, other: &Deployment) -> bool {
+        self.labels.iter().all(|(group, value)| other.labels.get(group).is_none_or(|other| other == value))
+    }
+
+    /// Returns the text after the name of its service, such as ` in production`. It can be empty.
+    pub fn suffix(&self) -> String {
+        self.name.as_ref().map_or(String::new(), |name| format!(" in {name}"))
+    }
+}
+
+impl Regression {
+    /// Takes the id of the stored finding that this is, if that was opened before its deployment had all its labels.
+    pub fn keep_id_of<'a>(&mut self, stored: impl IntoIterator<Item = &'a Regression>) {
+        let lasting = stored.into_iter().filter(|known| known.state != RegressionState::Resolved);
+        let same = Vec::from_iter(lasting.filter(|known| self.differs_only_in_labels_from(known)));
+        if let Some(known) = same.first().filter(|_| same.iter().all(|known| known.id != self.id)) {
+            self.id.clone_from(&known.id);
+        }
+    }
+
+    fn differs_only_in_labels_from(&self, other: &Regression) -> bool {
+        self.function == other.function
+            && self.has_program_of(other)
+            && !self.has_other_file_than(other)
+            && id(&Regression { deployment: other.deployment.clone(), ..self.clone() }) == id(other)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::regressions::Relation;
+    use crate::wording::group;
+
+    fn finding(labels: &[(&str, &str)]) -> Regression {
+        let labels = labels.iter().map(|(group, value)| (group.to_string(), value.to_string())).collect();
+        let deployment = Deployment { labels, ..Deployment::default() };
+        let found = Regression { service: "shop".into(), function: "save".into(), deployment, ..Regression::default() };
+        Regression { id: id(&found), ..found }
+    }
+
+    #[test]
+    fn one_cause_in_two_deployments_is_two_findings_of_one_group() {
+        let staging = finding(&[("environment", "staging")]);
+        for other in [finding(&[("environment", "production")]), finding(&[("environment", "")])] {
+            assert_ne!(staging.id, other.id);
+            assert_eq!(staging.relation(&other), Relation::Other);
+            assert_eq!(group(&staging), group(&other));
+        }
+        assert_eq!(finding(&[("environment", "")]).id, finding(&[]).id);
+    }
+
+    #[test]
+    fn a_finding_keeps_its_id_from_before_its_labels_until_it_resolves() {
+        let id_beside = |stored: &Regression, environment| {
+            let mut seen = finding(&[("environment", environment)]);
+            seen.keep_id_of([stored]);
+            seen.id
+        };
+        let old = finding(&[]);
+        assert_eq!(id_beside(&old, "production"), old.id);
+        let updated = Regression { id: old.id.clone(), ..finding(&[("environment", "production")]) };
+        assert_eq!(id_beside(&updated, "production"), old.id);
+        assert_ne!(id_beside(&updated, "staging"), old.id);
+        assert_ne!(id_beside(&Regression { state: RegressionState::Resolved, ..updated }, "production"), old.id);
+    }
+}
