@@ -1401,7 +1401,7 @@ paths:
         and `profiledSeconds` that of `perInstance`.
 
         With `latest`, each series of a gauge has its [latest value](quantities.md#amounts-rates-and-gauges). With `outliers`, the response lists the
-        [instances that stand out](quantities.md#outliers).
+        [instances that stand out](quantities.md#outliers). With `trendBounds`, each series with points has the bounds of its [trend](quantities.md#trends).
       requestBody:
         required: true
         content:
@@ -3303,6 +3303,7 @@ components:
         summary: { $ref: "#/components/schemas/querier.v1.QuantitySummary" }
         points: { type: array, items: { $ref: "#/components/schemas/querier.v1.QuantityPoint" } }
         latest: { type: number }
+        trendBounds: { $ref: "#/components/schemas/querier.v1.QuantityTrendBounds" }
     querier.v1.QuantitySummary:
       type: object
       properties:
@@ -3325,6 +3326,13 @@ components:
         rangeSeconds: { type: number }
         isShortRun: { type: boolean }
         marks: { type: array, items: { $ref: "#/components/schemas/querier.v1.QuantityMark" } }
+        isSparse: { type: boolean }
+    querier.v1.QuantityTrendBounds:
+      type: object
+      properties:
+        lowestBaseline: { type: number }
+        highestBaseline: { type: number }
+        silentAfter: { type: [string, integer], format: int64 }
     querier.v1.QueryImpact:
       type: object
       properties:
@@ -3459,6 +3467,7 @@ components:
         traceIdSelector: { type: array, items: { type: string } }
         latest: { type: boolean }
         outliers: { type: boolean }
+        trendBounds: { type: boolean }
     querier.v1.SelectQuantitiesResponse:
       type: object
       properties:

@@ -53,6 +53,11 @@ fn a_comparison_judges_its_conditions_whatever_its_limit() {
     let arguments = json!({"from": past.time_ms(30), "until": past.time_ms(60), "condition": "regression>5%"});
     let sentence = format!("regression>5% holds: {}.", results[0]["text"].as_str().unwrap());
     has(&call(&client, "compare", arguments), &[&sentence]);
+
+    // Models send an empty text for a parameter that they do not use. Nothing is then judged, so nothing passes.
+    let arguments = json!({"from": past.time_ms(30), "until": past.time_ms(60), "condition": ""});
+    let unjudged = call(&client, "compare", arguments);
+    assert!(unjudged.contains(CAUSE) && !unjudged.contains(" holds") && !unjudged.contains(" passes"), "{unjudged}");
 }
 
 #[test]

@@ -461,6 +461,7 @@ pub(crate) mod tests {
             coverage: 1.0,
             run_seconds: None,
             estimated: false,
+            sparse: false,
             marks: Default::default(),
         };
         let (rows, matched) = comparison.rows(None, 100);

@@ -10,9 +10,7 @@ use flamestore_flamegraph::quantity::MAX_GAP;
 use flamestore_flamegraph::summary::{FEW_SERVICES, SHORTEST_PERIOD_NANOS};
 use flamestore_limits::Limits;
 use flamestore_model::measure::{MAX_MISPLACED_SHARE, MIN_COVERAGE, MIN_MEASURED};
-use flamestore_model::senders::{
-    PROCESS_LABELS, RECORDER_LABEL, SANITISED_SCOPE, SCOPE, SDK_SCOPE_PREFIX, USUAL_DURATION_MS,
-};
+use flamestore_model::senders::{PROCESS_LABELS, RECORDER_LABEL, SANITISED_SCOPE, SCOPE, SDK_SCOPE_PREFIX};
 use flamestore_model::time::MILLISECOND_NANOS;
 use flamestore_model::unit::{UNITS, Unit};
 use flamestore_report::costs::{MIN_SECONDS_FOR_PRICE, MIN_SHARE_OF_RANGE};
@@ -71,7 +69,6 @@ fn thresholds() -> Vec<Constant> {
         constant("MIN_SECONDS_FOR_PRICE", "So has a price that follows from less data.", MIN_SECONDS_FOR_PRICE),
         constant("MAX_INSTANCE_RATIO", "Numbers of instances differ if their ratio is larger.", MAX_INSTANCE_RATIO),
         constant("MIN_CALL_PART", "A call is named if it has this part of a change.", MIN_CALL_PART),
-        constant("USUAL_DURATION_MS", "The longest usual duration of a profile.", USUAL_DURATION_MS),
         constant("MAX_GAP_MS", "A pause of at most this length is idle time.", ms(MAX_GAP)),
         constant("MAX_INSTANCES", "Outliers are found among so many instances.", MAX_INSTANCES),
         constant("JUDGED_HISTORY_MS", "A service is judged from this age on.", PreCheck::JUDGED_HISTORY_MS),

@@ -1,4 +1,4 @@
-//! Tests what the server derives from quantities for all clients: latest values, outliers and the caveat of idle programs.
+//! Tests what the server derives from quantities for all clients: latest values, trends, outliers and the caveat of idle programs.
 
 use flamestore_tests::Server;
 use flamestore_tests::client::CPU;
@@ -45,6 +45,13 @@ fn the_latest_value_of_a_gauge_depends_on_neither_the_range_nor_the_step() {
     assert_eq!(latest_mib(&scene.ask(MEMORY, [0, 600], json!({}))["total"]), None);
     assert_eq!(latest_mib(&scene.ask(MEMORY, [900, 1200], json!({"latest": true}))["total"]), None);
     assert_eq!(latest_mib(&scene.ask(CPU, [0, 600], json!({"latest": true}))["total"]), None);
+
+    // One steady core: 5 % more than 0.952 cores, and 5 % less than 1.053.
+    let cpu = scene.ask(CPU, [0, 600], json!({"step": 60, "trendBounds": true}))["total"].take();
+    let millicores = |bound: &str| (cpu["trendBounds"][bound].as_f64().unwrap() / 1e6).round();
+    assert_eq!([millicores("lowestBaseline"), millicores("highestBaseline")], [952.0, 1053.0], "{cpu}");
+    assert_eq!(cpu["summary"].get("isSparse"), None);
+    assert_eq!(scene.ask(CPU, [570, 1200], json!({}))["total"]["summary"]["isSparse"], true);
 }
 
 #[test]

@@ -13,6 +13,7 @@ use std::sync::Arc;
 
 use flamestore_compare::Sides;
 use flamestore_model::time::HOUR_MS;
+use flamestore_report::INTERVAL_SCORE;
 use flamestore_report::regressions::{ALL_FUNCTIONS, InstanceCount, MeasuredChange};
 
 use crate::ShareEstimate;
@@ -154,7 +155,7 @@ impl<'a> Overlap<'a> {
             since_ms: new.from_ms,
             ended_ms: self.fleet.as_end(self.scope.until_ms),
             shares: Sides {
-                before: ShareEstimate { share: 1.0 / (1.0 + change), error: 1.96 * error },
+                before: ShareEstimate { share: 1.0 / (1.0 + change), error: INTERVAL_SCORE * error },
                 after: ShareEstimate { share: 1.0, error: 0.0 },
             },
             change,

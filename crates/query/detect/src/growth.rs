@@ -21,6 +21,7 @@ use std::collections::BTreeSet;
 
 use flamestore_compare::Sides;
 use flamestore_model::time::HOUR_MS;
+use flamestore_report::INTERVAL_SCORE;
 use flamestore_report::regressions::InstanceCount;
 
 use crate::ShareEstimate;
@@ -250,5 +251,8 @@ async fn share_of<H: History>(
 ) -> Result<ShareEstimate, H::Error> {
     let estimate = reader.shares(&side.scope).await?.share(&[Key::total(&leak.function)]).estimate(0.0);
     let largest_error = estimate.share.max(1.0 - estimate.share);
-    Ok(ShareEstimate { error: estimate.error.max(1.96 * leak.ramp.noise / side.total).min(largest_error), ..estimate })
+    Ok(ShareEstimate {
+        error: estimate.error.max(INTERVAL_SCORE * leak.ramp.noise / side.total).min(largest_error),
+        ..estimate
+    })
 }

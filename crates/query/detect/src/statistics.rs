@@ -4,6 +4,7 @@
 //! follows from the numbers of samples. The *excess* is all other variation, and is relative: 0.01 means that the cost
 //! of the stacks varies by 10 %, so a share of 20 % varies by 1.6 points.
 
+use flamestore_report::INTERVAL_SCORE;
 use flamestore_report::regressions::ShareEstimate;
 
 /// The standard deviations of a difference that is likely, such as that of a known suspect in one slice or instance.
@@ -86,7 +87,10 @@ impl Share {
     pub(crate) fn estimate(self, variance: f64) -> ShareEstimate {
         let samples = self.samples.max(1.0);
         let sampling = self.sensitivity().max(1.0 / samples) / samples;
-        ShareEstimate { share: self.value, error: 1.96 * (sampling + variance * self.sensitivity().powi(2)).sqrt() }
+        ShareEstimate {
+            share: self.value,
+            error: INTERVAL_SCORE * (sampling + variance * self.sensitivity().powi(2)).sqrt(),
+        }
     }
 
     /// Returns the difference to a later share in standard deviations. `variance` is relative, and beyond sampling.

@@ -5,6 +5,7 @@
 //! requests.
 
 use flamestore_compare::Sides;
+use flamestore_report::INTERVAL_SCORE;
 use flamestore_report::regressions::{ALL_FUNCTIONS, InstanceCount, MeasuredChange};
 
 use crate::amounts::LASTING_MS;
@@ -50,7 +51,7 @@ fn candidate(fleet: &Fleet, deploy: &Deploy, is_latest: bool) -> Option<Finding>
         since_ms: new.from_ms,
         ended_ms: fleet.as_end(new.until_ms),
         shares: Sides {
-            before: ShareEstimate { share: 1.0, error: 1.96 * sampling_error },
+            before: ShareEstimate { share: 1.0, error: INTERVAL_SCORE * sampling_error },
             after: ShareEstimate { share: 1.0, error: 0.0 },
         },
         measured: Some(MeasuredChange::new(taken_over, 0.0, 0.0, taken_over)),

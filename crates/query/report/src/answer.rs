@@ -105,6 +105,16 @@ impl Rest {
     }
 }
 
+/// A remark on one row, for people. Its words can change between versions.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct RowNote {
+    /// Such as `3× as much`, `called by` or `moved from`.
+    pub words: String,
+    /// The functions that follow the words.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub functions: Vec<String>,
+}
+
 /// A limit of a comparison.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "ComparisonCaveat")]

@@ -7,7 +7,7 @@ use flamestore_model::marks::{Marks, described};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::answer::ComparisonAnswer;
+use crate::answer::{ComparisonAnswer, RowNote};
 use crate::gate::{ConditionResult, Doubt, IterationChange};
 use crate::graph::DifferenceGraph;
 use crate::model_schemas::{Mark, variants};
@@ -174,6 +174,9 @@ pub struct SideSummary {
     /// The side includes an [estimate](quantities.md#estimates).
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub estimated: bool,
+    /// The side has [too little data](quantities.md#trends) to be a baseline.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub sparse: bool,
     #[serde(default, with = "described", skip_serializing_if = "Marks::is_empty")]
     #[schemars(with = "Vec<Mark>")]
     pub marks: Marks,
@@ -285,6 +288,9 @@ pub struct Row {
     /// The instances to which the growth of the first row is confined.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub instance_names: Vec<String>,
+    /// The size and the callers of a cause, or the reason why the function is none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub notes: Vec<RowNote>,
     /// The change of the function with its callees, without `common`, relative to the whole baseline. A value of 0.2
     /// makes an instance 20 % more expensive at equal load. For a cause, it is the part that this cause explains.
     /// `--fail-if` uses it.
@@ -314,9 +320,10 @@ pub struct Row {
 
 impl Row {
     fn names(&mut self) -> impl Iterator<Item = &mut String> {
-        let Row { name, related, caller, call, folded, callers, callees, .. } = self;
+        let Row { name, related, caller, call, notes, folded, callers, callees, .. } = self;
         let of_calls = callers.iter_mut().chain(callees).map(|call| &mut call.name);
-        std::iter::once(name).chain(related).chain(caller).chain(call).chain(folded).chain(of_calls)
+        let of_notes = notes.iter_mut().flat_map(|note| &mut note.functions);
+        std::iter::once(name).chain(related).chain(caller).chain(call).chain(folded).chain(of_calls).chain(of_notes)
     }
 }
 

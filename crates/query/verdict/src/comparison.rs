@@ -197,6 +197,7 @@ impl Facts<'_> {
             coverage: summary.coverage,
             run_seconds: comparison.is_of_runs.then_some(profiled),
             estimated: is_estimate(summary.measured_share()),
+            sparse: crate::trend::is_sparse(&summary),
             marks: summary.marks,
         }
     }

@@ -15,7 +15,7 @@
 
 mod doubts;
 #[cfg(test)]
-mod fixtures;
+pub(crate) mod fixtures;
 mod iterations;
 mod results;
 pub mod rollout;

@@ -15,8 +15,8 @@
 //! | [`labels`] | which labels name instances and versions |
 //!
 //! The query-frontend then calls [`complete()`], which needs only the querier's report. It adds the doubts and the outcomes of the
-//! conditions ([`gate`]), and the leading figure and the sentences (`answer`). It also finds the [`instance_outliers`]
-//! among the groups of a selection.
+//! conditions ([`gate`]), the leading figure and the sentences (`answer`), and the `row_notes`. It also finds the
+//! [`instance_outliers`] among the groups of a selection, and the bounds of their [`trend`].
 //!
 //! The *cost* of a selection is the rate or level of one instance. A *cause* is a function that explains a part of its change.
 
@@ -29,6 +29,8 @@ pub mod gate;
 pub mod instance_outliers;
 pub mod labels;
 pub mod regressions;
+mod row_notes;
 pub mod traffic;
+pub mod trend;
 
 pub use complete::complete;

@@ -15,6 +15,7 @@ use flamestore_proto::querier::v1 as wire;
 use flamestore_proto::types::v1 as types;
 use flamestore_tasks::blocking;
 use flamestore_verdict::instance_outliers::{self, MAX_INSTANCES, Outlier};
+use flamestore_verdict::trend;
 
 use super::{annotation, pairs, stack_selector};
 
@@ -27,7 +28,7 @@ pub(super) async fn select(
     let found = caller.run(asked.clone()).await?;
     let latest = if r.latest { caller.latest(asked, &found).await? } else { LatestValues::default() };
     let outliers = if r.outliers { outliers(&found.groups, r.step).await? } else { Vec::new() };
-    Ok(wire::SelectQuantitiesResponse { outliers, ..response(found, latest) })
+    Ok(wire::SelectQuantitiesResponse { outliers, ..response(found, latest, r.trend_bounds) })
 }
 
 fn request(r: &wire::SelectQuantitiesRequest) -> Result<QuantitiesRequest, Fault> {
@@ -68,14 +69,18 @@ fn optional_step_ms(seconds: f64) -> Result<Option<i64>, Fault> {
     if seconds == 0.0 { Ok(None) } else { step_ms(seconds) }
 }
 
-fn response(found: Quantities, latest: LatestValues) -> wire::SelectQuantitiesResponse {
+fn response(found: Quantities, latest: LatestValues, with_bounds: bool) -> wire::SelectQuantitiesResponse {
+    let convert = |one: QuantitySeries, latest| {
+        let trend_bounds = (with_bounds && !one.points.is_empty()).then(|| trend_bounds(&one));
+        wire::QuantitySeries { latest, trend_bounds, ..series(one) }
+    };
     let mut of_groups = latest.groups.into_iter();
     wire::SelectQuantitiesResponse {
         kind: kind(found.kind).into(),
-        total: Some(series(found.total, latest.total)),
-        groups: found.groups.into_iter().map(|group| series(group, of_groups.next().flatten())).collect(),
+        total: Some(convert(found.total, latest.total)),
+        groups: found.groups.into_iter().map(|group| convert(group, of_groups.next().flatten())).collect(),
         total_groups: i64::try_from(found.total_groups).unwrap_or(i64::MAX),
-        rest: found.rest.map(|rest| series(rest, latest.rest)),
+        rest: found.rest.map(|rest| convert(rest, latest.rest)),
         is_estimate: found.is_estimate,
         outliers: Vec::new(),
     }
@@ -96,7 +101,7 @@ pub(super) async fn of_tree(
         scale: quantity.scale,
         scale_per_instance: quantity.scale_per_instance,
         weight_error: quantity.weight_error,
-        groups: quantity.groups.into_iter().map(|group| series(group, None)).collect(),
+        groups: quantity.groups.into_iter().map(series).collect(),
         outliers,
     })
 }
@@ -120,12 +125,21 @@ fn kind(kind: QuantityKind) -> wire::QuantityKind {
     }
 }
 
-fn series(series: QuantitySeries, latest: Option<f64>) -> wire::QuantitySeries {
+fn series(series: QuantitySeries) -> wire::QuantitySeries {
     wire::QuantitySeries {
         labels: pairs(series.labels),
         summary: Some(summary(series.summary)),
         points: series.points.into_iter().map(point).collect(),
-        latest,
+        ..wire::QuantitySeries::default()
+    }
+}
+
+fn trend_bounds(series: &QuantitySeries) -> wire::QuantityTrendBounds {
+    let (lowest_baseline, highest_baseline) = trend::usual_baselines(series).into_inner();
+    wire::QuantityTrendBounds {
+        lowest_baseline,
+        highest_baseline,
+        silent_after: trend::silent_after_ms(&series.summary),
     }
 }
 
@@ -151,6 +165,7 @@ fn summary(summary: Summary) -> wire::QuantitySummary {
         range_mean: summary.range_mean(),
         range_seconds: summary.range_seconds,
         is_short_run: summary.is_short_run,
+        is_sparse: trend::is_sparse(&summary),
         mean: summary.mean,
         per_instance: summary.per_instance,
         instances: summary.instances,

@@ -37,8 +37,9 @@ export interface Comparison extends Omit<answers.ComparisonReport, 'left' | 'rig
 /** Such rows and the rest add up to the total. */
 export const isInBreakdown = ({ kind }: FunctionChange) => kind === 'slower' || kind === 'faster' || kind === 'traffic';
 
-function readSide({ value, cost, instances, coverage, estimated = false, marks = [] }: answers.SideSummary): Summary {
-  return { mean: value, perInstance: cost, instances, coverage, isEstimate: estimated, marks };
+function readSide(side: answers.SideSummary): Summary {
+  const { value, cost, instances, coverage, estimated = false, sparse = false, marks = [] } = side;
+  return { mean: value, perInstance: cost, instances, coverage, isEstimate: estimated, isSparse: sparse, marks };
 }
 
 /** `factors` turn the costs of each side into the values that are shown. */

@@ -3,7 +3,7 @@
 import type { Annotation } from '../query/annotation';
 import { MIN_COVERAGE, MIN_MEASURED } from '../query/constants';
 import type { ProfileType } from '../query/profile-type';
-import { MINUTE, type Period } from '../query/time';
+import type { Period } from '../query/time';
 import { fields, type Labels, labels, list, number, string } from './decode';
 import { type Marked, readMark } from './marks';
 
@@ -18,6 +18,8 @@ export interface Summary extends Required<Marked> {
   coverage: number;
   /** Some profiles stand for more than they have measured. */
   isEstimate: boolean;
+  /** The range has too little data to be a baseline. */
+  isSparse: boolean;
 }
 
 export interface SeriesSummary extends Summary {
@@ -61,6 +63,17 @@ export interface Series {
   points: Point[];
   /** The latest value of a gauge, if it was asked for. A series that has stopped has none. */
   latest?: number | undefined;
+  /** Is absent unless it was asked for. */
+  bounds?: TrendBounds | undefined;
+}
+
+/** The bounds beyond which the server finds a series worth a look. */
+export interface TrendBounds {
+  /** The means of an earlier period from which the series has neither grown nor shrunk. */
+  lowestBaseline: number;
+  highestBaseline: number;
+  /** It has stopped sending if it has no further profile by this time. */
+  silentAfter: number;
 }
 
 /** An instance that steadily costs more than the others, in the time in which it ran beside them. */
@@ -99,11 +112,6 @@ export function countsGaps({ isShortRun, rangeMean, mean }: SeriesSummary): bool
 /** One profile in a range that is mostly empty, as a file is. It has no course over time, and no halves to compare. */
 export const isOneProfile = ({ profiles, coverage }: SeriesSummary) => profiles === 1 && coverage < 0.5;
 
-/** Less than a minute of data does not stand for a range that is mostly empty. */
-export function isSparse({ coverage }: Summary, { start, end }: Period): boolean {
-  return coverage < 0.5 && coverage * (end - start) < MINUTE;
-}
-
 export function readSummary(value: unknown): SeriesSummary {
   const s = fields(value);
   return {
@@ -119,6 +127,7 @@ export function readSummary(value: unknown): SeriesSummary {
     coveredSeconds: number(s.coveredSeconds),
     rangeSeconds: number(s.rangeSeconds),
     isShortRun: s.isShortRun === true,
+    isSparse: s.isSparse === true,
     profiles: number(s.profiles),
     profiledSeconds: number(s.profiledSeconds),
     firstTime: number(s.firstTime),
@@ -140,6 +149,15 @@ function readPoint(value: unknown): Point {
   };
 }
 
+function readBounds(value: unknown): TrendBounds {
+  const b = fields(value);
+  return {
+    lowestBaseline: number(b.lowestBaseline),
+    highestBaseline: number(b.highestBaseline),
+    silentAfter: number(b.silentAfter),
+  };
+}
+
 export function readSeries(value: unknown): Series {
   const s = fields(value);
   return {
@@ -147,6 +165,7 @@ export function readSeries(value: unknown): Series {
     summary: readSummary(s.summary),
     points: list(s.points, readPoint),
     latest: s.latest === undefined ? undefined : number(s.latest),
+    bounds: s.trendBounds === undefined ? undefined : readBounds(s.trendBounds),
   };
 }
 

@@ -81,6 +81,7 @@ export interface QuantityOptions {
   exemplars?: boolean;
   /** Gives the series of a gauge their latest value. */
   latest?: boolean;
+  trendBounds?: boolean;
   outliers?: boolean;
 }
 

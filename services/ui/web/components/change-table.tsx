@@ -77,8 +77,8 @@ export function ChangeTable({ comparison, rows: functions, isBreakdown, overTime
         ))}
         {place && <span class="change-note place">{place}</span>}
         <span class="change-note">
-          <span class="clip" title={describeChange(row, comparison, String)}>
-            {describeChange(row, comparison, shortName)}
+          <span class="clip" title={describeChange(row, String)}>
+            {describeChange(row, shortName)}
           </span>
           <a href={overTime(row.name)} data-page aria-label={`${row.name} over time`}>
             over time

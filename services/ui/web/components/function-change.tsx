@@ -55,7 +55,7 @@ function Details({ row, comparison }: { row: FunctionChange; comparison: Compari
     `${formatSides(before, after, unit)} ${basisOf(comparison)}, ${formatDifference(before, after, unit)}`;
   return (
     <div class="function-change">
-      <p class={toneOf(row)}>{describeChange(row, comparison, String)}</p>
+      <p class={toneOf(row)}>{describeChange(row, String)}</p>
       <Facts
         of={[
           ['With callees', sides(row.total)],

@@ -57,9 +57,6 @@ export const MAX_INSTANCE_RATIO = 1.05;
 /** A call is named if it has this part of a change. */
 export const MIN_CALL_PART = 0.1;
 
-/** The longest usual duration of a profile. */
-export const USUAL_DURATION_MS = 300000;
-
 /** A pause of at most this length is idle time. */
 export const MAX_GAP_MS = 930000;
 

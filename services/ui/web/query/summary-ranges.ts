@@ -6,7 +6,7 @@
 import { FEW_SERVICES, SHORTEST_SUMMARY_MS } from './constants';
 import { DAY, HOUR, MINUTE, type Period, type Range } from './time';
 
-/** From this length, a part of an hour at each end matters little. */
+/** From this length, a request has whole hours, which changes its range by at most a sixth. The server judges what it reads. */
 const MANY_HOURS = 12 * HOUR;
 
 const floor = (time: number, unit: number) => Math.floor(time / unit) * unit;

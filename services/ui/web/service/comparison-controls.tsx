@@ -1,4 +1,4 @@
-import { isSparse, type Summary } from '../api/quantities';
+import type { Summary } from '../api/quantities';
 import { type Selection, typeOf } from '../api/querier';
 import { SeparateFilters } from '../components/baseline';
 import type { OfSides } from '../components/comparison-timeline';
@@ -44,8 +44,7 @@ export function ComparisonControls({ sides, type, selections, summaries }: Compa
   const { params } = location.value;
   const open = params.get('sides') === '1';
   const areRuns = pickedSides() === 'runs';
-  const noBaseline =
-    !areRuns && summaries.left && selections.left && isSparse(summaries.left, selections.left.range) && !sides.separate;
+  const noBaseline = !areRuns && selections.left && summaries.left?.isSparse && !sides.separate;
   return (
     <>
       {open && <SeparateFilters sides={sides} type={type.id} />}

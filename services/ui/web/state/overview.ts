@@ -1,7 +1,7 @@
 /** The rows of the page Services. The number of queries depends on the profile types, and not on the services. */
 
 import type { LeftOut } from '../api/answers';
-import { isSparse, type Series, type SeriesSummary } from '../api/quantities';
+import type { Series, SeriesSummary } from '../api/quantities';
 import { typeFields } from '../api/querier';
 import { resolveType } from '../api/query-text';
 import { compareTypes, type ProfileType, profileType, sumOf } from '../query/profile-type';
@@ -65,7 +65,8 @@ export async function loadOverview(
       ? { type: profileType(id), leftOut: [] }
       : await resolveType(client, id + selector, range, signal);
     const selection = { ...typeFields(type), selector, range };
-    const answer = await querier.quantities(selection, { step, group: 'service_name', latest }, signal);
+    const options = { step, group: 'service_name', latest, ...(step > 0 && { trendBounds: true }) };
+    const answer = await querier.quantities(selection, options, signal);
     return {
       type: answer.type,
       leftOut,
@@ -102,7 +103,7 @@ export async function loadOverview(
       if (others.get(service) !== (answer === first ? undefined : answer.id)) continue;
       const today = series.get(service);
       const before = earlier?.get(service)?.summary;
-      const yesterday = before && !isSparse(before, range) ? before : undefined;
+      const yesterday = before?.isSparse ? undefined : before;
       const trend = trendOf(today, yesterday, Math.min(now, end));
       const columns = new Map(answers.map((one) => [one.type, one.series.get(service)]));
       rows.set(service, {

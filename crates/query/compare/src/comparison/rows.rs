@@ -108,6 +108,7 @@ impl Comparison {
             endpoint: None,
             instance_names: Vec::new(),
             source: None,
+            notes: Vec::new(),
             change: ranked.change,
             noise: ranked.noise,
             costs: self.costs(ranked.explained.unwrap_or(total)),

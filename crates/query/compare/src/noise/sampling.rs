@@ -4,6 +4,7 @@
 //! the same sampled objects, so only the number of these objects counts.
 
 use flamestore_model::QuantityKind;
+use flamestore_report::INTERVAL_SCORE;
 
 use super::Splits;
 use crate::sample_weight::{ValueSummary, heap_sample, sample_weight, throttled_sample};
@@ -44,7 +45,7 @@ impl Sampling {
 
     /// Returns the relative change of all stacks that sampling causes in 1 of 20 comparisons.
     pub(super) fn cost_noise(&self, whole: Sides<f64>) -> f64 {
-        let of_samples = 1.96 * (self.weight / whole.before + self.weight / whole.after).sqrt();
+        let of_samples = INTERVAL_SCORE * (self.weight / whole.before + self.weight / whole.after).sqrt();
         of_samples.max(self.heap.map_or(0.0, |heap| heap.cost_noise(whole.before)))
     }
 }
@@ -78,7 +79,7 @@ impl HeapSampling {
 
     /// Returns the relative change of the whole heap that sampling causes in 1 of 20 comparisons.
     fn cost_noise(&self, baseline: f64) -> f64 {
-        1.96 * ((self.object.before + self.object.after / self.scale) / baseline).sqrt()
+        INTERVAL_SCORE * ((self.object.before + self.object.after / self.scale) / baseline).sqrt()
     }
 
     /// Returns the squared z-score of the change of some stacks against the others, which have the ratio `scale`.

@@ -3,6 +3,8 @@
 //! The dispersion of a key is a weighted mean of three estimates: the typical one for its size, its own in the baseline, and
 //! its own on the right side. The last one has a limit, because a regression is also a variation of the right side.
 
+use flamestore_report::INTERVAL_SCORE;
+
 use crate::ids::KeyId;
 use crate::sides::{Side, Sides};
 use crate::spread::{CostVariance, Spread, Typical};
@@ -141,6 +143,6 @@ impl Split {
     fn squared_cost_error(&self, side: Side) -> Option<f64> {
         let CostVariance { variance, degrees_of_freedom: freedom } = self.sides[side].cost_variance()?;
         // The first terms of the series for the 97.5 % quantile of Student's t.
-        Some((1.96 + 2.37 / freedom + 2.82 / freedom.powi(2) + 2.56 / freedom.powi(3)).powi(2) * variance)
+        Some((INTERVAL_SCORE + 2.37 / freedom + 2.82 / freedom.powi(2) + 2.56 / freedom.powi(3)).powi(2) * variance)
     }
 }

@@ -9,7 +9,7 @@ use serde_json::json;
 use super::ComparisonGate;
 
 /// One core for 100 s, and a later time in which `shop.Price` adds 20 %.
-pub(super) fn service() -> Report {
+pub(crate) fn service() -> Report {
     let side =
         |cost: f64| json!({"sum": (100.0 * cost) as i64, "value": cost, "cost": cost, "instances": 1, "coverage": 1});
     let report = json!({
@@ -32,7 +32,7 @@ pub(super) fn service() -> Report {
 }
 
 /// The same function in two runs, whose totals differ by `total_change`.
-pub(super) fn runs(total_change: f64) -> Report {
+pub(crate) fn runs(total_change: f64) -> Report {
     let mut report = Report { total_change: Some(total_change), ..service() };
     report.left.run_seconds = Some(100.0);
     report.right.run_seconds = Some(100.0);
@@ -46,7 +46,7 @@ pub(super) fn with_all_requests(verdict: RequestVerdict) -> Report {
 }
 
 /// A slower function that had a fifth of a core.
-pub(super) fn row(name: &str, change: f64) -> Row {
+pub(crate) fn row(name: &str, change: f64) -> Row {
     let amount = json!({"sum": 1, "cost": 0.2e9, "share": 0.2});
     let amounts = json!({"left": amount, "right": amount});
     let row = json!({
@@ -76,7 +76,7 @@ pub(super) fn files(run: RunKind, after_nanos: &[f64]) -> Files {
     Files { left: file(&vec![100.0; after_nanos.len()]), right: file(after_nanos) }
 }
 
-pub(super) fn completed(conditions: &[&str], report: &Report, files: Option<Files>) -> Report {
+pub(crate) fn completed(conditions: &[&str], report: &Report, files: Option<Files>) -> Report {
     let conditions = Vec::from_iter(conditions.iter().map(|text| (*text).to_owned()));
     let mut report = report.clone();
     crate::complete(&mut report, &ComparisonGate::new(&conditions, files).unwrap());
