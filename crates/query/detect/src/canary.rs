@@ -30,7 +30,7 @@ use crate::statistics::CLEAR_SCORE;
 /// less, so a canary that needs a sixth more may only run on an older node.
 pub const MIN_CHANGE: f64 = 0.2;
 /// The relative deviation between instances that is assumed even if none is measured. Two old pods can cost the same by
-/// chance.
+/// chance, so the cost of a canary beside them still has an error of 7 %.
 const MIN_DEVIATION: f64 = 0.03;
 /// Maximum number of the instances of a version that are read.
 const MAX_INSTANCES: usize = 10;

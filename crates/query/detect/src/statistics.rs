@@ -13,7 +13,7 @@ pub(crate) const LIKELY_SCORE: f64 = 3.0;
 pub(crate) const CLEAR_SCORE: f64 = 4.0;
 /// The standard deviations of a difference that is certain enough for a finding about one of thousands of functions.
 /// They include the scatter of the other functions between two builds. So after an upgrade of the runtime that moves
-/// most functions by 10 %, one of them must grow by more than 50 %.
+/// most functions by 10 %, one of them must grow by about half.
 pub(crate) const CERTAIN_SCORE: f64 = 5.0;
 /// A value with less than this part of a rise is at its old level. After a rise from 1 to 9 waiting threads, 2.5 is,
 /// and 4 is not.

@@ -104,5 +104,6 @@ mod tests {
         assert_eq!(risen_beside([1.0, 1.2]), ["checkout"]);
         assert_eq!(risen_beside([1.0, 10.0]), [""; 0]);
         assert_eq!(risen_beside([0.01, 0.01]), [""; 0]);
+        assert_eq!(risen_beside([0.1, 0.1]), ["checkout"]);
     }
 }

@@ -11,7 +11,7 @@ use crate::history::HistoryScope;
 /// The share of a place on the last day, against that on the first. A query over a growing table that goes from 5 to
 /// 12 % is a creep, while one from 1 to 3 % or from 30 to 36 % is none. Whole days have the same mix of requests.
 const MIN_RISE: MinRise = MinRise { factor: 2.0, added: 0.05 };
-/// A shorter history has no days between its ends.
+/// A history has at least two days between its first and its last one. A growth over three days is no creep.
 const MIN_DAYS: i64 = 4;
 /// No day has more than this part of the growth. Otherwise it is a step, or the difference between a weekend and a
 /// weekday.

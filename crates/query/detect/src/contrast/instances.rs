@@ -306,6 +306,19 @@ mod tests {
     }
 
     #[test]
+    fn the_job_of_a_leader_is_other_work_from_a_twentieth_of_its_cost() {
+        let instance = |job: i64| {
+            let mut merger = TreeMerger::default();
+            for (name, samples) in [("a", 1_000), ("b", 2_000), ("c", 3_000), ("d", 4_000), ("job", job)] {
+                merger.add_child(0, name, samples);
+            }
+            FunctionShares::without(&merger.finish(), &[], 1.0)
+        };
+        let percent = |job| (100.0 * usual_part(&instance(0), &instance(job))).round();
+        assert_eq!([400, 600, 10_000].map(percent), [100.0, 94.0, 50.0]);
+    }
+
+    #[test]
     fn processes_with_few_samples_are_not_known_to_be_alike() {
         assert_eq!(difference(2_000, [5, 15]), ProcessDifference::Unknown);
         assert_eq!(difference(20_000, [10, 10]), ProcessDifference::Absent);

@@ -8,6 +8,7 @@ mod programs;
 #[path = "../../../compare/tests/explain/random.rs"]
 mod random;
 mod recordings;
+mod script;
 mod service;
 mod situations;
 mod thresholds;

@@ -1,5 +1,10 @@
 //! The cases that the comments of the thresholds name, each with a history on both sides of its threshold.
 
+mod amounts;
+mod leaks;
+mod steps;
+mod versions;
+
 use flamestore_detect::Method;
 
 use crate::generator::{DAY, HOUR};

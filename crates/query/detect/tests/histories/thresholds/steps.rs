@@ -1,0 +1,58 @@
+//! The thresholds of a share that rises without a deploy.
+
+use flamestore_detect::{Recheck, Sufficiency, recheck};
+
+use crate::generator::{DAY, HOUR};
+use crate::script::{Script, Stacks, minute, within};
+use crate::service::{SHARES, now};
+
+/// Returns a pod in which `my.cart` has a share in each minute, beside one core of other work.
+fn with_share(minutes: usize, share: impl Fn(usize) -> f64) -> Script {
+    Script::new(SHARES).pods(1, "1", 0..minutes, |at| Stacks::usual(1.0).with("my.cart", share(at) / (1.0 - share(at))))
+}
+
+#[test]
+fn a_step_at_9_17_is_found_at_9_20_and_its_sides_leave_out_the_minutes_around_that() {
+    let found = with_share(DAY, |at| within(9 * HOUR + 17..DAY, at, 0.2, 0.1)).only();
+    let times = [found.scopes.before.until_ms, found.since_ms, found.scopes.after.from_ms];
+    assert_eq!(times.map(|time_ms| minute(time_ms) - 9 * HOUR), [15, 20, 25]);
+}
+
+#[test]
+fn a_rise_from_10_to_20_percent_has_ended_at_13_and_not_at_15() {
+    let has_ended = |later: f64| {
+        let share = |at| within(3 * HOUR..9 * HOUR, at, 0.2, within(0..3 * HOUR, at, 0.1, later));
+        with_share(12 * HOUR, share).only().ended_ms.is_some()
+    };
+    assert_eq!([0.13, 0.15].map(has_ended), [true, false]);
+}
+
+#[test]
+fn a_quarter_of_an_hour_at_the_old_share_ends_only_a_clear_rise() {
+    let state = |risen: f64| {
+        let share = |at| within(2 * HOUR..4 * HOUR, at, risen, 0.2);
+        let later = with_share(4 * HOUR + 15, share);
+        now(recheck(&later, later.measure(), &with_share(4 * HOUR, share).only(), later.end_ms()))
+    };
+    assert_eq!([0.23, 0.28, 0.32].map(state), [Recheck::Unknown, Recheck::Unknown, Recheck::Ended]);
+}
+
+#[test]
+fn a_service_with_less_than_two_seconds_of_cpu_time_in_an_hour_is_not_judged() {
+    let sufficiency = |seconds: f64| {
+        let stacks = |_| Stacks::default().with("my.list", seconds / 3600.0);
+        Script::new(SHARES).pods(1, "1", 0..2 * DAY, stacks).detect().sufficiency
+    };
+    assert_eq!([1.5, 2.5].map(sufficiency), [Sufficiency::TooFewSamples, Sufficiency::Enough]);
+}
+
+#[test]
+fn a_side_grows_from_half_an_hour_to_four_hours_until_it_has_100_000_samples() {
+    let minutes = |cores: f64| {
+        let stacks = |at| Stacks::usual(cores).with("my.cart", cores * within(0..6 * HOUR, at, 0.1, 0.3));
+        let side = Script::new(SHARES).pods(1, "1", 0..12 * HOUR, stacks).only().scopes.before;
+        minute(side.until_ms) - minute(side.from_ms)
+    };
+    // 0.17 cores and a tenth more have 1,122 samples in a minute, and 100,980 in 90.
+    assert_eq!([2.0, 0.17, 0.01].map(minutes), [30, 90, 240]);
+}

@@ -1,0 +1,165 @@
+//! The thresholds of the comparison of two versions.
+
+use flamestore_compare::Sides;
+use flamestore_detect::{Finding, HistoryScope, ShareEstimate, allocator};
+
+use crate::generator::HOUR;
+use crate::script::{MAX_BYTES, Script, Stacks, minute, ms, within};
+use crate::service::{SHARES, now};
+
+const DEPLOY: usize = 2 * HOUR;
+const END: usize = 3 * HOUR;
+
+/// Returns three pods that version 2 replaces at once.
+fn deploy(old: impl Fn(usize) -> Stacks, new: impl Fn(usize) -> Stacks) -> Script {
+    Script::new(SHARES).pods(3, "1", 0..DEPLOY, old).pods(3, "2", DEPLOY..END, new)
+}
+
+/// Returns two old pods, and a new one beside them.
+fn canary(old: impl Fn(usize) -> Stacks, new: impl Fn(usize) -> Stacks) -> Script {
+    Script::new(SHARES).pods(2, "1", 0..END, old).pods(1, "2", DEPLOY..END, new)
+}
+
+/// Returns a core of which `my.cart` has a tenth before it grows, and whose other functions scatter.
+fn with_cart(factor: f64, scatter: f64) -> Stacks {
+    Stacks::scattered(0.9, scatter).with("my.cart", 0.1 * factor)
+}
+
+#[test]
+fn equal_old_pods_do_not_make_the_size_of_a_slower_canary_exact() {
+    let found = canary(|_| Stacks::usual(1.0), |_| Stacks::usual(1.3)).only();
+    // 1.96 · 3 % · √(1/2 + 1/1)
+    assert!((found.shares.before.error - 0.072).abs() < 0.002, "{found:?}");
+}
+
+#[test]
+fn old_pods_with_less_than_a_third_of_an_even_share_are_on_standby() {
+    // Two cores of work are an even share of 0.67 for each of three pods.
+    let found = |old: f64| {
+        canary(|at| Stacks::usual(within(0..DEPLOY, at, 1.0, old)), |_| Stacks::usual(2.0 - 2.0 * old)).found()
+    };
+    assert_eq!([0.18, 0.27].map(found), ["", "(all functions)"]);
+}
+
+#[test]
+fn a_job_with_a_fixed_cost_in_a_canary_with_80_percent_of_the_load_is_no_finding() {
+    let found = |job: f64| {
+        canary(|_| Stacks::usual(0.8).with("my.job", 0.2), |_| Stacks::usual(0.64).with("my.job", job)).found()
+    };
+    assert_eq!([0.2, 0.25].map(found), ["", "my.job"]);
+}
+
+#[test]
+fn a_function_that_is_slower_in_one_new_pod_must_grow_by_half_in_all_together() {
+    let found = |factor_of_all: f64| {
+        let usual = Script::new(SHARES).pods(3, "1", 0..DEPLOY, |_| with_cart(1.0, 0.0));
+        let both = usual.pods(2, "2", DEPLOY..END, |_| with_cart(1.0, 0.0));
+        both.pods(1, "2", DEPLOY..END, |_| with_cart(3.0 * factor_of_all - 2.0, 0.0)).found()
+    };
+    // The shares are 13.5 and 15.9 %, after 10 %.
+    assert_eq!([1.4, 1.7].map(found), ["", "my.cart"]);
+}
+
+#[test]
+fn among_functions_that_move_by_a_tenth_one_must_grow_by_about_half() {
+    let regressions =
+        |factor: f64| deploy(|_| with_cart(1.0, 0.0), |_| with_cart(factor, 0.1)).detect().regressions.len();
+    assert_eq!([1.4, 1.6].map(regressions), [0, 1]);
+}
+
+#[test]
+fn a_function_that_has_doubled_hides_no_second_regression() {
+    let stacks = |cart: f64, list: f64| {
+        let others = ["my.a", "my.b", "my.c", "my.d"].into_iter().zip([0.13, 0.14, 0.16, 0.17]);
+        let both = Stacks::default().with("my.cart;encode", 0.1 * cart).with("my.cart;query", 0.08 * cart);
+        others.fold(both.with("my.list", 0.22 * list), |all, (name, cost)| all.with(name, cost))
+    };
+    assert_eq!(deploy(|_| stacks(1.0, 1.0), |_| stacks(2.0, 1.2)).found(), "my.cart my.list");
+}
+
+#[test]
+fn a_deploy_that_changes_all_functions_gets_a_notice_if_it_costs_a_tenth_more() {
+    let found = |factor: f64| deploy(|_| with_cart(1.0, 0.0), |_| with_cart(factor, 0.3)).found();
+    assert_eq!([1.8, 2.2].map(found), ["", "my.cart"]);
+}
+
+#[test]
+fn the_place_of_that_notice_has_a_quarter_of_the_increase() {
+    // An instance goes from 1 to 1.4 cores. The load explains what `my.cart` does not.
+    let found = |added: f64| {
+        let load = 1.4 - added;
+        deploy(|_| with_cart(1.0, 0.0), |_| Stacks::scattered(0.9 * load, 0.3).with("my.cart", 0.1 * load + added))
+            .found()
+    };
+    assert_eq!([0.08, 0.12].map(found), ["", "my.cart"]);
+}
+
+#[test]
+fn a_spike_in_a_part_of_the_first_half_hour_is_not_of_the_version() {
+    let versions = |minutes: usize| {
+        let new = |at| with_cart(within(DEPLOY..DEPLOY + minutes, at, 3.0, 1.0), 0.0);
+        deploy(|_| with_cart(1.0, 0.0), new).findings().iter().filter(|found| found.version.is_some()).count()
+    };
+    assert_eq!([10, HOUR].map(versions), [0, 1]);
+}
+
+#[test]
+fn the_measured_change_of_a_deploy_leaves_out_the_first_five_minutes() {
+    let whole_change = |start_up: usize| {
+        let new = |at| {
+            let load = within(DEPLOY..DEPLOY + start_up, at, 2.0, 1.0);
+            Stacks::usual(0.9 * load).with("my.cart", 0.3 * load)
+        };
+        let measured = deploy(|_| with_cart(1.0, 0.0), new).only().measured.unwrap();
+        assert_eq!(measured.ranges.map(|[_, after]| minute(after.from_ms)), Some(DEPLOY + 5));
+        (100.0 * measured.change).round()
+    };
+    // One of the eight measured minutes then has 2.4 cores, and the others 1.2.
+    assert_eq!([5, 6].map(whole_change), [20.0, 35.0]);
+}
+
+#[test]
+fn an_earlier_deploy_is_left_to_the_counts_of_requests_if_it_costs_a_twentieth_more() {
+    let versions = |cost: f64| {
+        let script = deploy(|_| Stacks::usual(1.0), |_| Stacks::usual(cost));
+        let unexplained = script.pods(3, "3", END..END + HOUR, |_| Stacks::usual(cost)).detect().unexplained;
+        Vec::from_iter(unexplained.into_iter().filter_map(|candidate| candidate.version)).join(" ")
+    };
+    assert_eq!([1.04, 1.2 * 0.88].map(versions), ["3", "3 2"]);
+}
+
+#[test]
+fn an_allocator_explains_more_collections_with_a_quarter_of_their_growth() {
+    let is_named = |growth: f64, added: f64| {
+        let allocations = deploy(|_| with_cart(1.0, 0.0), |_| with_cart(1.0 + added / 0.1, 0.0));
+        let scope = |from, until| HistoryScope { from_ms: ms(from), until_ms: ms(until), ..HistoryScope::default() };
+        let collections = Finding {
+            shares: Sides::from_fn(|_| ShareEstimate { share: 0.1, error: 0.0 }),
+            change: 0.1 * growth,
+            scopes: Sides { before: scope(HOUR, DEPLOY), after: scope(DEPLOY, END) },
+            ..Finding::default()
+        };
+        now(allocator(&allocations, allocations.measure(), &collections, MAX_BYTES)).is_some()
+    };
+    assert_eq!([is_named(0.4, 0.08), is_named(0.4, 0.12)], [false, true]);
+    assert_eq!([is_named(3.0, 0.22), is_named(3.0, 0.28)], [false, true]);
+}
+
+/// Counts the findings about a new `encode` with 4 %, in a handler with 40 % that has lost its `marshal`.
+fn findings_of_encode(marshal: f64, scatter: f64) -> usize {
+    let cart = |scatter| Stacks::scattered(0.6, scatter).with("my.cart;query", 0.4);
+    deploy(|_| cart(0.0).with("my.cart;marshal", marshal), |_| cart(scatter).with("my.cart;encode", 0.04))
+        .findings()
+        .len()
+}
+
+#[test]
+fn a_new_function_may_be_old_work_if_its_caller_has_lost_a_quarter_of_that() {
+    // The growth of the handler is within the scatter, so it does not confirm a doubted cause.
+    assert_eq!([0.005, 0.012].map(|marshal| findings_of_encode(marshal, 0.12)), [1, 0]);
+}
+
+#[test]
+fn a_new_function_may_be_old_work_if_all_others_move_by_a_fifth() {
+    assert_eq!([0.14, 0.2].map(|scatter| findings_of_encode(0.0, scatter)), [1, 0]);
+}
