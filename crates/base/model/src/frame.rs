@@ -11,6 +11,7 @@ mod languages;
 mod origin;
 mod own;
 mod position;
+mod profiling;
 mod program;
 pub mod synthetic;
 
@@ -19,13 +20,14 @@ use std::borrow::Cow;
 pub use dotnet::is_allocated_class;
 pub use generated::fold_generated_name;
 pub use identity::{file_name, label_of, may_be_label, reveals_qualified_names, split_label, split_line};
-pub use known::{PROFILERS, RuntimeWork, is_operator, is_profiler};
+pub use known::{RuntimeWork, is_operator};
 pub use labels::{FunctionInFile, FunctionLabels};
 pub use origin::{CodeKind, CodeOrigin, Frame, is_of_unknown_origin};
 pub use own::{OwnCode, library_may_lack_path, may_be_bundle, may_be_foreign, may_lack_path};
 pub use position::{
     NamedPosition, function_of, is_interpreter_frame, java_file, shown_name, unnamed_binary, without_position,
 };
+pub use profiling::{AGENTS, PROFILERS, is_agent, is_profiler};
 pub use program::ProfiledProgram;
 
 /// Returns the names that select a frame: its own with and without a mark for inlining or a line, that in a graph, that of its

@@ -10,6 +10,7 @@
 //! The labels are stored, so the first two tables also apply to profiles that are already stored.
 
 mod reference;
+mod warm_up;
 
 use crate::labels::{LabelLookup, names};
 use crate::marks::{Mark, Marks};
@@ -20,6 +21,7 @@ use crate::profilers::ProfilerKind;
 use crate::time_text::parse_duration;
 
 pub use reference::reference;
+pub use warm_up::WarmUp;
 
 /// The label with which a sender says for how long each of its profiles stands.
 pub const INTERVAL_LABEL: &str = "profile_interval";
@@ -151,8 +153,10 @@ pub struct Sender {
     pub marks: &'static [(&'static Meaning, Mark)],
     /// The meaning of its types, for the manual.
     pub types: &'static str,
-    /// Its runtime compiles the code for many minutes, and costs more meanwhile.
-    warms_up_slowly: bool,
+    /// That of its runtime.
+    pub warm_up: WarmUp,
+    /// Its live heap has the dead objects of the old generation, until that is collected.
+    pub keeps_garbage: bool,
     /// The CPU time of its garbage collector is in a [further part](crate::ProfileType::further_part).
     has_gc_profile: bool,
 }
@@ -242,7 +246,7 @@ pub const SENDERS: &[Sender] = &[
         marks: &[],
         types: "`process_cpu:cpu` lacks the threads of the garbage collector, which are in `gc:cpu`. The short type `cpu` and \
                 the search for regressions add both. On .NET 10, `alloc_samples` is scaled up to objects.",
-        warms_up_slowly: true,
+        warm_up: WarmUp::Slow,
         has_gc_profile: true,
     },
     Sender {
@@ -260,7 +264,8 @@ pub const SENDERS: &[Sender] = &[
         marks: &[],
         types: "`cpu` is CPU time. `wall` has only the threads within a span. `inuse_space` is the heap that has survived a \
                 garbage collection, and includes dead objects until the next one finds them.",
-        warms_up_slowly: true,
+        keeps_garbage: true,
+        warm_up: WarmUp::Slow,
         ..OTHERS
     },
     Sender {
@@ -320,7 +325,7 @@ pub const SENDERS: &[Sender] = &[
         timing: Timing { may_pause: true, ..CONTINUOUS },
         marks: JAVA_MARKS,
         types: "Those of the next row. It pauses with `PYROSCOPE_SAMPLING_DURATION`.",
-        warms_up_slowly: true,
+        warm_up: WarmUp::Slow,
         ..OTHERS
     },
     Sender {
@@ -330,7 +335,7 @@ pub const SENDERS: &[Sender] = &[
         marks: JAVA_MARKS,
         types: "`cpu` is CPU time. Allocations inside and outside of thread-local buffers add up. \
                 `alloc_sample_objects` counts samples, not objects.",
-        warms_up_slowly: true,
+        warm_up: WarmUp::Slow,
         ..OTHERS
     },
     Sender {
@@ -388,7 +393,8 @@ const OTHERS: Sender = Sender {
     timing: CONTINUOUS,
     marks: &[],
     types: "",
-    warms_up_slowly: false,
+    warm_up: WarmUp::Quick,
+    keeps_garbage: false,
     has_gc_profile: false,
 };
 
@@ -540,11 +546,6 @@ pub fn sender_of(labels: &impl LabelLookup) -> &'static Sender {
 /// [further part](crate::ProfileType::further_part).
 pub fn has_gc_profile(labels: &impl LabelLookup) -> bool {
     sender_of(labels).has_gc_profile
-}
-
-/// Returns whether a series is of a JVM or of .NET. These compile their code for many minutes, and cost more meanwhile.
-pub fn warms_up_slowly(labels: &impl LabelLookup) -> bool {
-    sender_of(labels).warms_up_slowly
 }
 
 /// Returns the id of the process of a series, if its sender has another one after each restart.

@@ -8,7 +8,7 @@ use flamestore_flamegraph::quantity::{Quantities, QuantityOptions, Summary};
 use flamestore_model::labels::names::{PROFILE_NAME, PROFILE_TYPE, SERVICE_NAME, SPAN_NAME};
 use flamestore_model::meaning::table::REQUESTS;
 use flamestore_model::profilers::PROFILER_LABELS;
-use flamestore_model::senders::family_of;
+use flamestore_model::senders::{WarmUp, family_of};
 use flamestore_model::time::{MILLISECOND_NANOS, MINUTE_MS};
 use flamestore_model::{Fault, LabelQuery, LabelsWanted, Matcher, ProfileType, Select, Selector, TimeRange, requests};
 use flamestore_report::traffic::{RequestVerdict, TrafficChange};
@@ -170,9 +170,9 @@ impl Session {
         sides: &Sides<StoredTraffic>,
         circumstances: Circumstances,
     ) -> Result<bool, Fault> {
-        let warm_time = all_requests::warm_time(&sides.after.traffic, circumstances.warms_up_slowly);
+        let warm_time = all_requests::warm_time(&sides.after.traffic, circumstances);
         let Some(after) = self.part_of_traffic(counts.after, &sides.after, warm_time).await? else { return Ok(false) };
-        let before = self.warm_baseline(counts.before, &sides.before, circumstances.warms_up_slowly).await?;
+        let before = self.warm_baseline(counts.before, &sides.before, circumstances.warm_up).await?;
         Ok(all_requests::lasts(Changes { traffic: Sides { before: &before, after: &after } }, circumstances))
     }
 
@@ -181,9 +181,9 @@ impl Session {
         &self,
         counts: &StoredCounts,
         whole: &StoredTraffic,
-        warms_up_slowly: bool,
+        warm_up: WarmUp,
     ) -> Result<Traffic, Fault> {
-        let warm_time = all_requests::warm_time_of_baseline(&whole.traffic, warms_up_slowly);
+        let warm_time = all_requests::warm_time_of_baseline(&whole.traffic, warm_up);
         Ok(self.part_of_traffic(counts, whole, warm_time).await?.unwrap_or_else(|| whole.traffic.clone()))
     }
 

@@ -11,10 +11,10 @@
 //! The *owner* of a stack is the own function that [is responsible](mod@crate::call_sites) for it. An own function *holds* the
 //! stacks that it or one of the own functions below it owns. A wrapper of all requests does not hold the requests.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use flamestore_model::frame::{RuntimeWork, without_position};
+use flamestore_model::frame::{RuntimeWork, synthetic, without_position};
 
 use crate::call_sites::{CallSite, CallTree};
 use crate::ids::{ByFunction, ByNode, FunctionId, Id, NodeId};
@@ -189,11 +189,16 @@ impl<'a> Locator<'a> {
     fn usages(&self, changed: &Changed<'_>, held: &ByNode<f64>) -> BTreeMap<FunctionId, Usage> {
         let is_inside = self.within(changed.function);
         let totals = self.stacks.totals(&self.stacks.self_values);
+        let is_cut = self.cut_stacks();
+        let is_called = |node: NodeId| is_inside[self.stacks.parent(node)];
+        let called = self.stacks.frames().filter(|node| is_called(*node)).map(|node| self.stacks.function(node));
+        let callees = BTreeSet::from_iter(called);
         let mut usages = BTreeMap::<FunctionId, Usage>::new();
         for node in self.stacks.frames().filter(|node| self.tree.is_own_node(*node) && self.layout.is_outermost(*node))
         {
             let usage = usages.entry(self.stacks.function(node)).or_default();
-            if is_inside[self.stacks.parent(node)] {
+            // A cut stack can start between the changed function and its callee, as in a recursion of both.
+            if is_called(node) || (is_cut[node] && callees.contains(&self.stacks.function(node))) {
                 usage.part += held[node];
                 usage.inside += totals[node];
             } else {
@@ -201,6 +206,18 @@ impl<'a> Locator<'a> {
             }
         }
         usages
+    }
+
+    /// Returns for each node whether its stack seems to lack its root. Go cuts a deep stack without a mark, so it starts
+    /// with a function that has a caller elsewhere.
+    fn cut_stacks(&self) -> ByNode<bool> {
+        let is_first = |node: NodeId| self.stacks.parent(node) == NodeId::ROOT;
+        let mut has_caller = ByFunction::filled(false, self.names.len());
+        for node in self.stacks.frames().filter(|node| !is_first(*node)) {
+            has_caller[self.stacks.function(node)] = true;
+        }
+        let is_no_root = |function: FunctionId| has_caller[function] || &*self.names[function] == synthetic::TRUNCATED;
+        self.tree.within(|node| is_first(node) && is_no_root(self.stacks.function(node)))
     }
 
     /// Returns the site of the changed function. If its stacks disagree, those with the largest part of the change decide.

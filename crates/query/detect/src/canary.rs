@@ -94,7 +94,8 @@ impl<'a> Overlap<'a> {
         let until_ms = old.until_ms.min(new.until_ms);
         let warm_ms = (new.from_ms + MIN_AGE_MS).max(deploy.contrast.windows.after.scope.from_ms);
         let scope = HistoryScope::all(warm_ms.max(until_ms - HOUR_MS), until_ms);
-        (scope.length() >= LASTING_MS && new.name().is_some()).then_some(Overlap { fleet, deploy, scope })
+        let has_lasted = scope.length() >= LASTING_MS && !deploy.contrast.is_warming_up;
+        (has_lasted && new.name().is_some()).then_some(Overlap { fleet, deploy, scope })
     }
 
     fn scopes(&self) -> Sides<HistoryScope> {

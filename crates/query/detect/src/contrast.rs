@@ -24,7 +24,7 @@ use std::sync::Arc;
 use flamestore_compare::{Explanation, Located, MAX_CALLER_SHARE, Sides, runtime_work};
 use flamestore_flamegraph::Tree;
 
-use crate::cause_site::{Site, compilation_share};
+use crate::cause_site::Site;
 use crate::effects::{drop_explained_runtime, runtime_share};
 use crate::explain::{OwnCodeUse, explain, locate};
 use crate::function_shares::{FunctionShares, Key};
@@ -51,10 +51,7 @@ pub(crate) const MIN_SAMPLES: f64 = 200.0;
 const MAX_CAUSES: usize = 8;
 /// No function differs by this factor between processes of equal code. A function that is slower in only some new
 /// instances looks like their variation, unless its share grows by half in all of them together.
-const GROSS_RATIO: f64 = 1.5;
-/// A side is still warming up if its JIT compiler has this much more share than in the first side, such as 3 % against
-/// 1 %.
-const MIN_WARM_UP_COMPILATION: f64 = 0.01;
+pub(crate) const GROSS_RATIO: f64 = 1.5;
 
 #[derive(Debug)]
 pub(crate) struct Contrast {
@@ -65,25 +62,36 @@ pub(crate) struct Contrast {
     pub(crate) moved: Vec<Key>,
     /// The ratio between the sides of what the unchanged stacks cost in an instance.
     pub(crate) load_ratio: f64,
+    /// The second side has only processes that still compile their code, so its cost says nothing about the later one.
+    pub(crate) is_warming_up: bool,
     /// The shares of the runtime's work outside of the causes.
     runtime: Sides<Share>,
 }
 
 impl Contrast {
-    /// While the second side is warming up, the next of `later` replaces it.
     pub(crate) async fn read<H: History>(
         reader: &mut Reader<'_, H>,
         grid: &Grid,
-        mut windows: Sides<Window>,
-        later: Vec<Window>,
+        windows: Sides<Window>,
     ) -> Result<Contrast, H::Error> {
-        let SideProfiles { trees, shares } = read_warm_sides(reader, &mut windows, later).await?;
+        let profiles = reader.sides(windows.as_ref().map(|window| &window.scope)).await?;
+        Contrast::of(reader, grid, windows, profiles).await
+    }
+
+    /// Like [`Contrast::read`], with the profiles of the windows.
+    pub(crate) async fn of<H: History>(
+        reader: &mut Reader<'_, H>,
+        grid: &Grid,
+        windows: Sides<Window>,
+        SideProfiles { trees, shares }: SideProfiles,
+    ) -> Result<Contrast, H::Error> {
         let mut contrast = Contrast {
             windows,
             shares,
             suspects: Vec::new(),
             moved: Vec::new(),
             load_ratio: 1.0,
+            is_warming_up: false,
             runtime: Sides::default(),
         };
         if !contrast.has_samples() {
@@ -201,23 +209,6 @@ impl Contrast {
     fn load_ratio_at(&self, scale: f64) -> f64 {
         scale * self.shares.before.total / self.shares.after.total * self.cost_ratio()
     }
-}
-
-async fn read_warm_sides<H: History>(
-    reader: &mut Reader<'_, H>,
-    windows: &mut Sides<Window>,
-    later: Vec<Window>,
-) -> Result<SideProfiles, H::Error> {
-    let mut profiles = reader.sides(windows.as_ref().map(|window| &window.scope)).await?;
-    for window in later {
-        let compilation = profiles.trees.as_ref().map(compilation_share);
-        if compilation.after < compilation.before + MIN_WARM_UP_COMPILATION {
-            break;
-        }
-        windows.after = window;
-        profiles = reader.sides(windows.as_ref().map(|window| &window.scope)).await?;
-    }
-    Ok(profiles)
 }
 
 fn located_hypotheses(proposal: &Proposal<'_>, max_bytes: usize) -> Vec<(Hypothesis, Located)> {

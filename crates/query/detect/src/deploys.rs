@@ -1,8 +1,9 @@
 //! Compares each new version with the one that it replaces.
 //!
-//! The second side is the first half hour of the new version, or longer if it has few samples. The first side is the
-//! old version at the same time, as far as it still runs, and otherwise just before. A [`Contrast`] names the functions
-//! that differ. Then [`attribution`] keeps those that came with the version, and [`duration`] follows each to its end.
+//! The second side is the first half hour of the new version after its [`warm_up`], or longer if it has few samples. The
+//! first side is the old version at the same time, as far as it still runs, and otherwise just before. A [`Contrast`]
+//! names the functions that differ. Then [`attribution`] keeps those that came with the version, and [`duration`] follows
+//! each to its end.
 //!
 //! ```text
 //!   version 1   ###########################
@@ -13,6 +14,7 @@
 
 mod attribution;
 mod duration;
+mod warm_up;
 
 use flamestore_compare::Sides;
 use flamestore_model::time::MINUTE_MS;
@@ -25,7 +27,7 @@ use crate::function_shares::Key;
 use crate::grid::Grid;
 use crate::history::{History, HistoryScope};
 use crate::reader::Reader;
-use crate::window::{Window, Windows};
+use crate::window::{SIDE_MS, Window, Windows};
 use attribution::{belongs_to_version, is_restored_by_rollback, is_taken_over};
 
 /// Maximum number of deploys that are compared. The latest ones are.
@@ -33,9 +35,6 @@ pub const MAX_DEPLOYS: usize = 150;
 /// A version is judged when it has run this long, or as long as its predecessor. A version of two minutes has mostly
 /// the samples of its start.
 pub(crate) const MIN_AGE_MS: i64 = 5 * MINUTE_MS;
-/// A process may still fill its caches until this age. A function that adds 2 % to a version of ten minutes is not yet
-/// reported.
-const WARM_AGE_MS: i64 = 20 * MINUTE_MS;
 
 /// The replacement of one version by another.
 #[derive(Debug)]
@@ -103,7 +102,7 @@ pub(crate) async fn regressions<H: History>(
 /// one.
 fn both_run_from_start(fleet: &Fleet, old: &VersionSpan, new: &VersionSpan) -> bool {
     let starts_with_data = new.from_ms - fleet.whole.from_ms <= MIN_AGE_MS;
-    starts_with_data && old.until_ms.min(new.until_ms) > new.from_ms + 2 * WARM_AGE_MS
+    starts_with_data && old.until_ms.min(new.until_ms) > new.from_ms + SIDE_MS + 2 * MIN_AGE_MS
 }
 
 /// Compares a new span from its start on. If that finds nothing certain in a small canary, it is compared again from
@@ -135,16 +134,12 @@ async fn compare_from<H: History>(
     start_ms: i64,
 ) -> Result<Option<Deploy>, H::Error> {
     let fleet = windows.fleet;
-    let Sides { before: old, after: new } = indexes.map(|index| &fleet.spans[index]);
-    let after = windows.starting_at(new, start_ms);
-    let until_ms = after.scope.until_ms.min(old.until_ms);
-    let from_ms = windows.ending_at(old, until_ms).scope.from_ms.min(new.from_ms);
-    let before = windows.of(old, from_ms, until_ms);
-    if after.load.covered_ms < before.load.covered_ms.min(MIN_AGE_MS as f64) {
+    let spans = indexes.map(|index| &fleet.spans[index]);
+    let first = windows_from(windows, spans, start_ms);
+    if first.after.load.covered_ms < first.before.load.covered_ms.min(MIN_AGE_MS as f64) {
         return Ok(None);
     }
-    let later = later_windows(windows, new, &after);
-    let contrast = Contrast::read(reader, grid, Sides { before, after }, later).await?;
+    let contrast = warm_up::contrast(reader, windows, grid, spans, first).await?;
     let mut deploy = Deploy { indexes, contrast, has_other_change: false, taken_over: 0.0 };
     for suspect in std::mem::take(&mut deploy.contrast.suspects) {
         if is_taken_over(reader, fleet, &deploy, &suspect).await? {
@@ -158,13 +153,13 @@ async fn compare_from<H: History>(
     Ok(Some(deploy))
 }
 
-/// Returns up to two windows that can replace the first one of a new span while its JIT compiler is busy. For a window
-/// of 30 minutes, they start 2.5 and 10 minutes later.
-fn later_windows(windows: Windows<'_>, new: &VersionSpan, first: &Window) -> Vec<Window> {
-    let longest_delay_ms = (first.scope.length() / 3).min(WARM_AGE_MS);
-    let delays_ms = [longest_delay_ms / 4, longest_delay_ms];
-    let later = delays_ms.map(|delay_ms| windows.starting_at(new, first.scope.from_ms + delay_ms));
-    later.into_iter().filter(|window| window.load.covered_ms >= MIN_AGE_MS as f64).collect()
+/// Returns the window of a new span from some time on, and that of the old one which is nearest to it.
+fn windows_from(windows: Windows<'_>, spans: Sides<&VersionSpan>, start_ms: i64) -> Sides<Window> {
+    let Sides { before: old, after: new } = spans;
+    let after = windows.starting_at(new, start_ms);
+    let until_ms = after.scope.until_ms.min(old.until_ms);
+    let from_ms = windows.ending_at(old, until_ms).scope.from_ms.min(new.from_ms);
+    Sides { before: windows.of(old, from_ms, until_ms), after }
 }
 
 /// Returns the time at which the instances of a version got the usual load, if they began with less, as a small canary
@@ -213,7 +208,7 @@ impl Deploy {
     pub(crate) fn load_change(&self, fleet: &Fleet, found: &[Finding]) -> Option<LoadChange> {
         let version = self.spans(fleet).after.name()?;
         let has_finding = found.iter().any(|one| one.version.as_ref() == Some(&version));
-        if has_finding || !self.contrast.has_samples() {
+        if has_finding || self.contrast.is_warming_up || !self.contrast.has_samples() {
             return None;
         }
         let is_large = |ratio: &f64| ratio.is_finite() && !(LOWER_LOAD..=1.0 + canary::MIN_CHANGE).contains(ratio);

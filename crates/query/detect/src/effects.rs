@@ -6,7 +6,7 @@
 use flamestore_compare::{MIN_CAUSE, Sides};
 use flamestore_flamegraph::Tree;
 use flamestore_model::frame::{CodeKind, Frame, OwnCode, RuntimeWork};
-use flamestore_model::time::HOUR_MS;
+use flamestore_model::senders::WarmUp;
 use flamestore_report::regressions::{RuntimeEffect, SAME_START_MS};
 
 use crate::finding::Finding;
@@ -20,8 +20,6 @@ const MIN_CAUSE_OF_EFFECT: f64 = 0.2;
 /// More JIT compilation is a finding of a deploy only if it adds this part. A new version that compiles 2 % more for an
 /// hour is none.
 const MIN_COMPILATION: f64 = 0.05;
-/// More JIT compilation that ends within this time is a warm-up.
-pub const MAX_WARM_UP_MS: i64 = HOUR_MS / 2;
 
 pub(crate) fn is_of_runtime(function: &str) -> bool {
     Frame { name: function, ..Frame::default() }.origin(OwnCode::default()).kind == CodeKind::Runtime
@@ -87,12 +85,15 @@ fn add_effect(cause: &mut Finding, effect: RuntimeEffect) {
 
 /// Compilers work more in young processes, and their results differ a little between processes.
 fn is_warm_up(found: &Finding) -> bool {
-    let lasts = found.change >= MIN_COMPILATION && found.scopes.after.until_ms - found.since_ms >= MAX_WARM_UP_MS;
+    let is_young = WarmUp::Slow.dominates(found.scopes.after.until_ms - found.since_ms);
+    let lasts = found.change >= MIN_COMPILATION && !is_young;
     found.work() == Some(RuntimeWork::Compilation) && found.version.is_some() && !lasts
 }
 
 #[cfg(test)]
 mod tests {
+    use flamestore_model::time::HOUR_MS;
+
     use super::*;
     use crate::finding::Evidence;
     use crate::history::HistoryScope;

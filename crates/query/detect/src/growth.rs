@@ -35,6 +35,7 @@ use crate::history::{History, HistoryScope};
 use crate::leaks::{self, Leak, LeakInProcess, LeakReading, Process, leaks_of};
 use crate::levels::GaugeReadings;
 use crate::lives::{Criteria, Instance, MIN_LIFE_MS, Ranker};
+use crate::old_generation::UNCONFIRMED;
 use crate::onset::{Onset, onset};
 use crate::reader::Reader;
 
@@ -55,7 +56,7 @@ pub(crate) async fn regressions<H: History>(
     let ranked = ranker.rank().await?;
     let mut processes: Vec<Process> = Vec::new();
     for life in ranker.choose(&ranked).await? {
-        let levels = GaugeReadings::read(ranker.history, None, &life.timeline, &life.scope).await?;
+        let levels = life.levels(ranker.history, None, &life.scope).await?;
         processes.extend(leaks::search(&ranker, life, levels).await?.map(|searched| searched.process));
     }
     let functions = BTreeSet::from_iter(processes.iter().flat_map(|it| &it.leaks).map(|leak| &leak.function));
@@ -72,7 +73,8 @@ pub(crate) async fn regressions<H: History>(
         found.extend(finding(reader, &ranker, &ranked, &processes, &leaks).await?);
     }
     let sufficiency = if processes.is_empty() { Sufficiency::TooShort } else { Sufficiency::Enough };
-    Ok(Detection::of(found, sufficiency))
+    let notices = found.extract_if(.., |one| one.is_notice()).collect();
+    Ok(Detection { notices, ..Detection::of(found, sufficiency) })
 }
 
 /// Returns the finding of the leaks of one function, which are sorted by the start of their processes.
@@ -89,6 +91,9 @@ async fn finding<H: History>(
     let latest = *latest.unwrap_or(&earliest);
     let affected = extent(ranker.history, ranked, latest).await?;
     let mut finding = describe(reader, fleet, latest, affected).await?;
+    if may_be_garbage(leaks) {
+        finding.notice_reason = Some(UNCONFIRMED.to_owned());
+    }
     match start_of_leak(ranker, earliest).await? {
         Start::At(time_ms) => finding.since_ms = time_ms,
         Start::WithSpan(span) => attribute_to_span(reader, fleet, &fleet.spans[span], &mut finding).await?,
@@ -100,6 +105,18 @@ async fn finding<H: History>(
         finding.ended_ms = time_of_fix(ranker.history, processes, latest).await?;
     }
     Ok(Some(finding))
+}
+
+/// Returns whether the growth of a function may only be dead objects in all its processes. It is taken for more if one of
+/// them has ended, and a later one of its version grows alike: a JVM that runs out of memory can show no collection.
+fn may_be_garbage(leaks: &[LeakInProcess<'_>]) -> bool {
+    let is_unconfirmed = |one: &LeakInProcess<'_>| {
+        one.process.life.collections.as_ref().is_some_and(|collections| !collections.confirm(&one.leak.ramp))
+    };
+    let lives = || leaks.iter().map(|one| &one.process.life);
+    let is_repeated =
+        lives().any(|life| lives().any(|later| later.span == life.span && later.scope.from_ms >= life.scope.until_ms));
+    leaks.iter().all(is_unconfirmed) && !is_repeated
 }
 
 /// Returns whether the finding of a common caller already covers a leak. One process can show the leak at that caller,

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use flamestore_flamegraph::Tree;
 use flamestore_model::frame::OwnCode;
+use flamestore_model::senders::WarmUp;
 use serde::{Deserialize, Serialize};
 
 /// The stored profiles of one service and one profile type.
@@ -158,6 +159,10 @@ pub struct ValueMeaning {
     pub period: Option<f64>,
     /// Whether an instance can be several processes in turn. If not, a fall of its heap is a garbage collection.
     pub may_restart: bool,
+    /// The warm-up of the runtime, as far as the labels tell it.
+    pub warm_up: WarmUp,
+    /// Whether a level includes dead objects, until the old generation of the heap is collected.
+    pub keeps_garbage: bool,
 }
 
 /// The search that suits a profile type.

@@ -16,8 +16,8 @@ use crate::levels::{GaugeReading, GaugeReadings};
 use crate::lives::{Criteria, ProcessLifetime, Ranker, suffixes};
 use crate::places::Neighbour;
 use crate::ramp::{Ramp, peak_before_fall};
-pub(crate) use growing::is_unchanged;
 use growing::leaks_in;
+pub(crate) use growing::{is_unchanged, min_amount};
 
 /// For a finding, a function grows faster than the rest of its process by at least this factor. If the morning's
 /// traffic adds 30 % to all memory, a function that has also gained 30 % is no leak.
@@ -81,7 +81,7 @@ pub(crate) async fn search<H: History>(
     // A single place that has most of the growth is the better answer.
     let min_spread = leaks.iter().map(|leak| leak.ramp.growth()).fold(0.0, f64::max) / MOST;
     if let Some(caller) = caller_of_growth(ranker, &levels, &leaks, min_spread).await? {
-        let joined = GaugeReadings::read(ranker.history, Some(&caller), &life.timeline, &life.scope).await?;
+        let joined = life.levels(ranker.history, Some(&caller), &life.scope).await?;
         let found = leaks_of_life(ranker, Some(&caller), &life, &joined).await?;
         if let Some(spread) = found.iter().find(|leak| leak.function == caller && leak.ramp.growth() > min_spread) {
             let mut parts = Vec::from_iter(leaks.into_iter().map(|leak| leak.function));
@@ -107,7 +107,7 @@ async fn leaks_of_life<H: History>(
         if !leaks.is_empty() || candidates.is_empty() {
             break;
         }
-        let levels = GaugeReadings::read(ranker.history, common_caller, &life.timeline, &suffix).await?;
+        let levels = life.levels(ranker.history, common_caller, &suffix).await?;
         leaks = leaks_in(&levels, ranker.measure, ranker.criteria);
         leaks.retain(|leak| {
             leak.ramp.first_cell >= MIN_FLAT_CELLS && candidates.contains(&leak.function) && !leak.is_given_back(whole)

@@ -16,7 +16,7 @@ use crate::reader::by_function;
 use crate::trend::Level;
 
 /// Maximum number of cells that a time is divided into.
-const CELLS: i64 = 20;
+pub(crate) const CELLS: i64 = 20;
 
 /// The levels in one cell.
 #[derive(Debug)]
@@ -100,6 +100,18 @@ impl GaugeReadings {
         Ok(found)
     }
 
+    /// Returns [`CELLS`] readings at even times from the first of these to the last. Each has the scope of the nearest one.
+    pub(crate) fn interpolated(self) -> GaugeReadings {
+        let [first, .., last] = &self.cells[..] else { return self };
+        let mut cells = Vec::new();
+        for n in 0..CELLS {
+            let time_ms = first.centre_ms + (last.centre_ms - first.centre_ms) * n as f64 / (CELLS - 1) as f64;
+            let next = self.cells.partition_point(|cell| cell.centre_ms < time_ms).clamp(1, self.cells.len() - 1);
+            cells.push(self.cells[next - 1].towards(&self.cells[next], time_ms));
+        }
+        GaugeReadings { cells }
+    }
+
     /// Returns the level of a place in each cell.
     pub(crate) fn of(&self, function: &str) -> Vec<Level> {
         self.cells.iter().map(|cell| Level { time_ms: cell.centre_ms, value: cell.places.amount(function) }).collect()
@@ -113,6 +125,17 @@ impl GaugeReadings {
 }
 
 impl GaugeReading {
+    /// Returns the reading at a time between this one and a later one.
+    fn towards(&self, later: &GaugeReading, time_ms: f64) -> GaugeReading {
+        let part = (time_ms - self.centre_ms) / (later.centre_ms - self.centre_ms);
+        let nearest = if part < 0.5 { self } else { later };
+        let mut places = AmountsByPlace::default();
+        places.add_scaled(&self.places, 1.0 - part);
+        places.add_scaled(&later.places, part);
+        let total = self.total + part * (later.total - self.total);
+        GaugeReading { scope: nearest.scope.clone(), places, total, centre_ms: time_ms }
+    }
+
     fn from_tree(
         tree: Tree,
         common_caller: Option<&str>,

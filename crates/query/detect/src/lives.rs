@@ -22,7 +22,8 @@ use futures::future::try_join_all;
 
 use crate::fleet::{Fleet, floor_to, usual_length};
 use crate::history::{History, HistoryScope, LoadPoint, ValueMeaning};
-use crate::levels::resolution;
+use crate::levels::{GaugeReadings, resolution};
+use crate::old_generation::OldCollections;
 use crate::restarts::{restarts, sudden_falls};
 use crate::trend::{Level, Trend};
 use total_growth::TotalGrowth;
@@ -114,6 +115,23 @@ pub(crate) struct ProcessLifetime {
     /// It starts, or ends, with a fall of the level, which is only taken for a restart.
     pub(crate) follows_fall: bool,
     pub(crate) ends_with_fall: bool,
+    /// Set if its levels include garbage, and the search is for alerts.
+    pub(crate) collections: Option<OldCollections>,
+}
+
+impl ProcessLifetime {
+    /// Reads the levels by which a part of it is judged.
+    pub(crate) async fn levels<H: History>(
+        &self,
+        history: &H,
+        common_caller: Option<&str>,
+        scope: &HistoryScope,
+    ) -> Result<GaugeReadings, H::Error> {
+        match self.collections.as_ref().filter(|collections| collections.cover_life()) {
+            Some(collections) => collections.read_floors(history, common_caller, &self.timeline, scope).await,
+            None => GaugeReadings::read(history, common_caller, &self.timeline, scope).await,
+        }
+    }
 }
 
 /// An instance that covers no time, but may be read as one of the [`FURTHER_INSTANCES`].
@@ -275,12 +293,14 @@ impl<H: History> Ranker<'_, H> {
         for (later_lives, scope) in self.split_at_restarts(&instance.scope, &timeline).into_iter().rev().enumerate() {
             let growth = TotalGrowth::of(&timeline, &scope, self.measure);
             if self.criteria.is_long_enough(&scope, growth) {
+                let has_garbage = self.measure.keeps_garbage && self.criteria.is_for_alerts;
                 lives.push(ProcessLifetime {
                     span: instance.span,
                     timeline: timeline.clone(),
                     is_fast: growth.is_fast,
                     follows_fall: scope.from_ms > start_ms,
                     ends_with_fall: later_lives > 0,
+                    collections: has_garbage.then(|| OldCollections::of(&timeline, &scope, self.measure)),
                     scope,
                 });
             }
@@ -315,6 +335,11 @@ impl<H: History> Ranker<'_, H> {
         times_ms.sort_unstable();
         times_ms
     }
+}
+
+/// A ramp runs between the middles of cells, so it needs only 80 % of the shortest life.
+pub(crate) fn shortest_ramp_ms(min_life_ms: i64) -> i64 {
+    min_life_ms * 4 / 5
 }
 
 fn sort_steepest_first(instances: &mut [Instance]) {

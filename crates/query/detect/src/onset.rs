@@ -11,7 +11,6 @@ use flamestore_model::time::{HOUR_MS, MINUTE_MS};
 
 use crate::history::History;
 use crate::leaks::Leak;
-use crate::levels::GaugeReadings;
 use crate::lives::ProcessLifetime;
 use crate::ramp::relative_loads;
 use crate::statistics::median;
@@ -60,7 +59,7 @@ pub(crate) async fn onset<H: History>(
     let mut growing_since_ms = None;
     for _ in 0..MAX_WINDOWS {
         let window = scope.during(from_ms, scope.until_ms.min(from_ms + length_ms));
-        let levels = GaugeReadings::read(history, common_caller, &life.timeline, &window).await?;
+        let levels = life.levels(history, common_caller, &window).await?;
         match fit(&levels.of(&leak.function), &levels.without(&[leak.function.as_str()]), leak.ramp.slope) {
             Some(Onset::Earlier) if from_ms > scope.from_ms => growing_since_ms = Some(from_ms),
             Some(Onset::Absent) | None if growing_since_ms.is_some() => return Ok(growing_since_ms.map(Onset::At)),

@@ -109,6 +109,16 @@ impl AmountsByPlace {
         places
     }
 
+    pub(crate) fn add_scaled(&mut self, other: &AmountsByPlace, factor: f64) {
+        for (function, parts) in &other.amounts {
+            let sums = self.amounts.entry(function.clone()).or_default();
+            for (neighbour, amount) in parts {
+                *sums.entry(neighbour.clone()).or_default() += factor * amount;
+            }
+        }
+        self.own_code.extend(other.own_code.iter().cloned());
+    }
+
     pub(crate) fn functions(&self) -> impl Iterator<Item = &str> {
         self.amounts.keys().map(String::as_str)
     }

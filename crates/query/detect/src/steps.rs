@@ -65,7 +65,7 @@ pub(crate) async fn regressions<H: History>(
         if contrasts.iter().any(|contrast| contrast.windows.after.scope == sides.after.scope) {
             continue;
         }
-        let contrast = Contrast::read(reader, grid, sides, Vec::new()).await?;
+        let contrast = Contrast::read(reader, grid, sides).await?;
         for suspect in &contrast.suspects {
             found.extend(confirm(reader, fleet, grid, &contrast, suspect).await?);
         }

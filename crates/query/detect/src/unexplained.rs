@@ -39,7 +39,7 @@ fn candidate(fleet: &Fleet, deploy: &Deploy, is_latest: bool) -> Option<Finding>
     let has_grown = possible_change.is_finite()
         && possible_change >= MIN_GROWTH
         && possible_change.ln_1p() >= CLEAR_SCORE * sampling_error;
-    if !has_grown || load.covered_ms < LASTING_MS as f64 || fleet.is_rollback(new, old) {
+    if !has_grown || contrast.is_warming_up || load.covered_ms < LASTING_MS as f64 || fleet.is_rollback(new, old) {
         return None;
     }
     let all = fleet.load_of_all(&contrast.windows.after.scope);

@@ -17,9 +17,9 @@ pub mod runs;
 pub mod side;
 
 use flamestore_compare::{Comparer, Comparison, Setting, Side, Sides};
-use flamestore_detect::MAX_WARM_UP_MS;
 use flamestore_model::meaning::is_waiting;
 use flamestore_model::measure::{Measure, is_estimate};
+use flamestore_model::senders::WarmUp;
 use flamestore_model::time::HOUR_MS;
 use flamestore_model::{ProfileType, QuantityKind};
 use flamestore_report::{Report, Row, RowKind, SideSummary, Warning};
@@ -140,7 +140,7 @@ impl Facts<'_> {
             periods: [before.period, after.period],
             has_throttled_samples: self.profile_type.sample_type == "alloc_sample_bytes",
             is_waiting: is_waiting(self.profile_type),
-            may_warm_up: after.length_ms() < MAX_WARM_UP_MS as f64,
+            may_warm_up: WarmUp::Slow.dominates(after.length_ms() as i64),
             runs: runs::by_all_facts(self, benchmark.is_some()),
             work_ratio: self.traffic.map(|traffic| traffic.map(Traffic::number).ratio()),
         }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use flamestore_flamegraph::quantity::{Quantities, QuantitySeries};
 use flamestore_model::labels::names::SPAN_NAME;
 use flamestore_model::marks::Mark;
-use flamestore_model::senders::{self, MarkFinder, PROCESS_LABELS, THREAD_LABELS, process_id};
+use flamestore_model::senders::{MarkFinder, PROCESS_LABELS, THREAD_LABELS, WarmUp, process_id, sender_of};
 use flamestore_model::{LabelSet, Labels, value_of};
 
 /// A label with more values, such as the id of a request, names no instances.
@@ -79,9 +79,14 @@ pub fn has_endpoints(series: &[LabelSet]) -> bool {
     series.iter().any(|labels| value_of(labels, SPAN_NAME).is_some())
 }
 
-/// Returns whether some series are of a runtime that costs more for many minutes after its start.
-pub fn warms_up_slowly(series: &[LabelSet]) -> bool {
-    series.first().is_some_and(|set| senders::warms_up_slowly(&labels_of(set)))
+/// Returns the warm-up of the runtime of some series.
+pub fn warm_up(series: &[LabelSet]) -> WarmUp {
+    series.first().map_or(WarmUp::Quick, |set| sender_of(&labels_of(set)).warm_up)
+}
+
+/// Returns whether the live heap of any series includes dead objects.
+pub fn keeps_garbage(series: &[LabelSet]) -> bool {
+    series.iter().any(|set| sender_of(&labels_of(set)).keeps_garbage)
 }
 
 /// Returns whether the profiler of any series sends only new objects, and so cannot see a leak.

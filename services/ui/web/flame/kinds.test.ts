@@ -36,3 +36,18 @@ test('the work of a profiler is not that of the own handler above it, and labell
     'outside own code': 1,
   });
 });
+
+test('an agent is profiling in its own threads, but not where it wraps a library or own code calls it', () => {
+  const kinds: Record<string, Code['kind']> = { myView: 'own', run: 'standard-library', sleep: 'runtime' };
+  const codeOf = (name: string): Code => ({
+    kind: kinds[name] ?? 'dependency',
+    library: name === 'dd' ? 'ddtrace' : 'other',
+    file: '',
+  });
+  const graph = graphOf({ 'run;dd;sleep': 5, 'run;dd;flask': 2, 'run;dd;myView;dd;sql': 3, 'run;myView;dd': 1 });
+  expect(stacksOf(layOut(ownCode(treeOf(graph), codeOf), 'name'))).toEqual({
+    profiling: 5,
+    myView: 4,
+    'outside own code': 2,
+  });
+});

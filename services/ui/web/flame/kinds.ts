@@ -39,8 +39,10 @@ export const OUTSIDE = 'outside own code';
 /** Whether a frame of `ownCode` stands for stacks, and not for a function. */
 export const isBesideOwnCode = (name: string): boolean => name === OUTSIDE || name === PROFILING;
 
-const isProfiler = (library: string | undefined): boolean =>
-  table.profilers.some((one) => library?.startsWith(one) && /^$|^[./]/.test(library.slice(one.length)));
+const isWithin = (list: readonly string[], library: string | undefined): boolean =>
+  list.some((one) => library?.startsWith(one) && /^$|^[./\\]/.test(library.slice(one.length)));
+
+const isBuiltIn = (kind: Kind | undefined): boolean => kind === 'runtime' || kind === 'standard-library';
 
 export const mayBeOwn = (kind: Kind | undefined): boolean => kind === undefined || kind === 'own' || kind === 'unknown';
 
@@ -80,11 +82,13 @@ export function selfByKind({ names, name, self }: FlameGraph, codeOf: CodeOf): M
 /**
  * Removes the frames of other code, and adds their values to the nearest caller that stays. Frames of an unknown kind
  * stay, except for truncated frames without an own caller. All stacks without own code become the frame `OUTSIDE`.
- * The work of a profiler becomes `PROFILING`, also below an own handler.
+ * The work of a profiler becomes `PROFILING`, also below an own handler, and so does that of an agent without one.
  */
 export function ownCode(source: Tree, codeOf: CodeOf, isKept = mayBeOwn): Tree {
   const names = [...source.names, PROFILING, OUTSIDE];
-  const ofProfiler = source.names.map((one) => isProfiler(codeOf(one)?.library));
+  const ofProfiler = source.names.map((one) => isWithin(table.profilers, codeOf(one)?.library));
+  const ofAgent = source.names.map((one) => isWithin(table.agents, codeOf(one)?.library));
+  const builtIn = source.names.map((one) => isBuiltIn(codeOf(one)?.kind));
   const stays = source.names.map((one) => isKept(codeOf(one)?.kind));
   const parent = [0];
   const name = [source.name[0] ?? 0];
@@ -102,6 +106,7 @@ export function ownCode(source: Tree, codeOf: CodeOf, isKept = mayBeOwn): Tree {
   const kept = new Uint32Array(source.count);
   const target = new Uint32Array(source.count);
   const isProfiling = new Uint8Array(source.count);
+  const isInAgent = new Uint8Array(source.count);
   for (let node = 1; node < source.count; node += 1) {
     const above = source.parent[node] ?? 0;
     const id = source.name[node] ?? 0;
@@ -111,7 +116,9 @@ export function ownCode(source: Tree, codeOf: CodeOf, isKept = mayBeOwn): Tree {
     kept[node] = isShown ? childOf(caller, id) : caller;
     // An SDK also calls the own code to which it gives labels.
     isProfiling[node] = !isShown && (ofProfiler[id] || isProfiling[above]) ? 1 : 0;
-    target[node] = isProfiling[node] ? childOf(0, names.length - 2) : kept[node] || childOf(0, names.length - 1);
+    // An agent also wraps other libraries, whose work stays theirs.
+    isInAgent[node] = kept[node] === 0 && (ofAgent[id] || (builtIn[id] && isInAgent[above])) ? 1 : 0;
+    target[node] = isProfiling[node] || isInAgent[node] ? childOf(0, names.length - 2) : kept[node] || childOf(0, names.length - 1);
   }
   const selves = source.selves.map((self) => {
     const sums = new Float64Array(parent.length);

@@ -29,19 +29,20 @@ pub(super) const PYTHON_STANDARD: &str = "_collections_abc _compression _markupb
     zipfile zipimport zoneinfo";
 
 /// These lists are used only if a frame has no path that shows where its code was installed.
-pub(super) const PYTHON_COMMON: &str = "PIL aiobotocore aiofiles aiohttp aiokafka aiosqlite airflow alembic amqp anyio \
-    apscheduler arrow asgiref asyncpg attr attrs authlib azure babel billiard bleach boto3 botocore bs4 bson \
-    cachetools cattrs celery cffi chardet charset_normalizer click confluent_kafka cryptography cv2 dask dateutil \
-    django dns docutils docx dramatiq elasticsearch et_xmlfile eventlet falcon fastapi flask fsspec gevent google \
-    graphene graphql greenlet grpc gunicorn h11 h2 html5lib httpcore httptools httpx hypercorn idna itsdangerous jax \
-    jinja2 jmespath joblib jsonschema jwt kafka keras kombu kubernetes langchain langchain_core loguru lxml mako \
-    markdown markupsafe marshmallow matplotlib more_itertools msgpack networkx nltk numba numpy openai openpyxl \
-    opentelemetry packaging pandas paramiko peewee pendulum pika pkg_resources pluggy polars prometheus_client psutil \
-    psycopg psycopg2 pyarrow pydantic pydantic_core pygments pymongo pymysql pyparsing pypdf pyroscope pyspark pytz \
-    redis regex reportlab requests rest_framework rich rq ruamel s3transfer sanic scipy scrapy sentry_sdk shapely \
-    simplejson six sklearn sniffio soupsieve spacy sqlalchemy sqlparse starlette statsmodels strawberry structlog \
-    sympy tenacity tensorflow torch tornado tqdm transformers trio twisted typer typing_extensions urllib3 uvicorn \
-    uvloop waitress weasyprint websockets werkzeug wrapt xarray xgboost xlsxwriter yaml yarl";
+pub(super) const PYTHON_COMMON: &str = "PIL aiobotocore aiofiles aiohttp aiokafka aiosqlite airflow alembic amqp \
+    anyio apscheduler arrow asgiref asyncpg attr attrs authlib azure babel billiard bleach boto3 botocore bs4 bson \
+    cachetools cattrs celery cffi chardet charset_normalizer click codeguru_profiler_agent confluent_kafka \
+    cryptography cv2 dask datadog dateutil ddtrace django dns docutils docx dramatiq elasticsearch et_xmlfile \
+    eventlet falcon fastapi flask fsspec gevent google googlecloudprofiler graphene graphql greenlet grpc gunicorn \
+    h11 h2 html5lib httpcore httptools httpx hypercorn idna itsdangerous jax jinja2 jmespath joblib jsonschema jwt \
+    kafka keras kombu kubernetes langchain langchain_core loguru lxml mako markdown markupsafe marshmallow matplotlib \
+    more_itertools msgpack networkx newrelic nltk numba numpy openai openpyxl opentelemetry packaging pandas paramiko \
+    peewee pendulum pika pkg_resources pluggy polars prometheus_client psutil psycopg psycopg2 pyarrow pydantic \
+    pydantic_core pygments pymongo pymysql pyparsing pypdf pyroscope pyspark pytz redis regex reportlab requests \
+    rest_framework rich rq ruamel s3transfer sanic scipy scrapy sentry_sdk shapely simplejson six sklearn sniffio \
+    soupsieve spacy sqlalchemy sqlparse starlette statsmodels strawberry structlog sympy tenacity tensorflow torch \
+    tornado tqdm transformers trio twisted typer typing_extensions urllib3 uvicorn uvloop waitress weasyprint \
+    websockets werkzeug wrapt xarray xgboost xlsxwriter yaml yarl";
 
 /// The files and folders of Ruby's standard library. Its SDK removes the path before them.
 pub(super) const RUBY_STANDARD_FILES: &str = "base64 benchmark bigdecimal bundled_gems bundler cgi csv date delegate \
@@ -54,23 +55,25 @@ pub(super) const RUBY_STANDARD: &str = "Array BasicObject BigDecimal Class Compa
     Enumerator ERB File Float Gem Hash Integer IO JSON Kernel Logger Marshal Math Module Monitor Net Numeric OpenSSL Proc \
     Process Psych Range Regexp Set Socket String StringIO Struct Symbol Thread Time Timeout URI Zlib";
 
-pub(super) const RUBY_COMMON: &str = "AbstractController ActionController ActionDispatch ActionView ActiveJob ActiveModel \
-    ActiveRecord ActiveSupport Arel Bootsnap Bundler Concurrent Faraday GraphQL I18n Mysql2 Nokogiri PG Puma Rack Rails \
-    Redis Sequel Sidekiq Sinatra Unicorn Warden Zeitwerk";
+pub(super) const RUBY_COMMON: &str = "AbstractController ActionController ActionDispatch ActionView ActiveJob \
+    ActiveModel ActiveRecord ActiveSupport Arel Bootsnap Bundler Concurrent Datadog Faraday GraphQL I18n Mysql2 \
+    Nokogiri PG Puma Rack Rails Redis Sequel Sidekiq Sinatra Unicorn Warden Zeitwerk";
 
-pub(super) const PHP_COMMON: &str = "Aws Cake Carbon Composer Doctrine Drupal GuzzleHttp Illuminate Laminas Laravel League \
-    Livewire Magento Monolog Nette PHPUnit Predis Psr Slim Swoole Symfony Twig yii";
+pub(super) const PHP_COMMON: &str = "Aws Cake Carbon Composer DDTrace Doctrine Drupal GuzzleHttp Illuminate Laminas \
+    Laravel League Livewire Magento Monolog Nette PHPUnit Predis Psr Slim Swoole Symfony Twig yii";
 
 pub(super) const JVM_STANDARD: &str = "clojure com.sun groovy java javax jdk kotlin scala sun";
 
 /// Frameworks and template engines can have a larger total than own code, so the inference of own packages needs them here.
-pub(super) const JVM_COMMON: &str = "akka cats ch.qos com.amazonaws com.fasterxml com.google com.hazelcast \
-    com.mongodb com.mysql com.newrelic com.rabbitmq com.squareup com.zaxxer datadog freemarker graphql io.dropwizard \
-    io.grpc io.helidon io.javalin io.ktor io.lettuce io.micrometer io.micronaut io.netty io.opentelemetry io.prometheus \
-    io.pyroscope io.quarkus io.reactivex io.smallrye io.temporal io.undertow io.vertx jakarta kotlinx net.bytebuddy \
-    okhttp3 okio one.profiler org.apache org.aspectj org.bouncycastle org.eclipse org.glassfish org.hibernate org.http4s \
-    org.jboss org.jsoup org.junit org.openjdk org.postgresql org.quartz org.slf4j org.springframework org.thymeleaf \
-    org.wildfly org.xnio org.yaml picocli reactor redis.clients software.amazon zio";
+pub(super) const JVM_COMMON: &str = "akka cats ch.qos co.elastic com.amazonaws com.appdynamics com.datadog \
+    com.datadoghq com.dynatrace com.fasterxml com.google com.hazelcast com.kenai com.lmax com.mongodb com.mysql \
+    com.newrelic com.rabbitmq com.splunk com.squareup com.timgroup com.zaxxer datadog freemarker graphql \
+    io.dropwizard io.grpc io.helidon io.javalin io.ktor io.lettuce io.micrometer io.micronaut io.netty \
+    io.opentelemetry io.prometheus io.pyroscope io.quarkus io.reactivex io.sentry io.smallrye io.temporal io.undertow \
+    io.vertx jakarta jnr kotlinx net.bytebuddy okhttp3 okio one.profiler org.HdrHistogram org.LatencyUtils org.apache \
+    org.aspectj org.bouncycastle org.eclipse org.glassfish org.hibernate org.http4s org.jboss org.jctools org.jsoup \
+    org.junit org.openjdk org.postgresql org.quartz org.slf4j org.springframework org.thymeleaf org.wildfly org.xnio \
+    org.yaml picocli reactor redis.clients software.amazon zio";
 
 /// The users of GitHub who publish common libraries. Others publish applications under `com.github` too.
 pub(super) const JVM_GITHUB_USERS: &str = "benmanes dockerjava fge jknack jnr luben mustachejava";
@@ -81,8 +84,8 @@ pub(super) const JVM_SHADING: &str = "relocated repackaged shade shaded shadow t
 /// These organisations have many libraries.
 pub(super) const JVM_GROUPS: &str = "com.fasterxml com.google com.squareup org.apache org.eclipse";
 
-pub(super) const DOTNET_COMMON: &str =
-    "AutoMapper Azure Dapper Google Grpc MediatR Microsoft MongoDB Newtonsoft Npgsql Polly Serilog StackExchange";
+pub(super) const DOTNET_COMMON: &str = "AutoMapper Azure Dapper Datadog Google Grpc MediatR Microsoft MongoDB \
+    Newtonsoft Npgsql Polly Serilog StackExchange";
 
 /// Crates of Rust, and namespaces of C++.
 pub(super) const NATIVE_STANDARD: &str = "__cxxabiv1 __gnu_cxx alloc core std";
@@ -128,23 +131,6 @@ pub(super) const LIBC_FUNCTIONS: &str =
 pub(super) const LIBC_FILES: [&str; 4] = ["/sysdeps/", "./libio/", "./nptl/", "/malloc/malloc.c"];
 
 pub(super) const RUST_PRIMITIVES: &str = "bool char f32 f64 i8 i16 i32 i64 i128 isize str u8 u16 u32 u64 u128 usize";
-
-/// The libraries that record, serve and upload profiles, or their first parts.
-pub const PROFILERS: [&str; 8] = [
-    "@datadog/pprof",
-    "@pyroscope",
-    "github.com/grafana/pyroscope-go",
-    "github.com/pyroscope-io/client",
-    "io.pyroscope",
-    "net/http/pprof",
-    "one.profiler",
-    "pyroscope",
-];
-
-pub fn is_profiler(library: &str) -> bool {
-    let mut rests = PROFILERS.iter().filter_map(|profiler| library.strip_prefix(profiler));
-    rests.any(|rest| rest.is_empty() || rest.starts_with(['.', '/']))
-}
 
 /// The packages of operators, which pass on the work of any code. Those of the JVM have dots here.
 const OPERATORS: [&str; 14] = [
@@ -231,6 +217,9 @@ const ENTRIES: [(RuntimeWork, &[&str]); 3] = [
         RuntimeWork::Compilation,
         &[
             "CompileBroker::",
+            // Datadog's profiler starts the stacks of the compilers here.
+            "C2Compiler::compile_method",
+            "Compiler::compile_method",
             "Deoptimization::",
             "itable stub",
             "vtable stub",
@@ -276,7 +265,12 @@ mod tests {
         {
             assert_eq!(RuntimeWork::of(name), Some(RuntimeWork::GarbageCollection), "{name}");
         }
-        for name in ["libjvm.so.CompileBroker::compiler_thread_loop", ".itable stub", "itable stub"] {
+        for name in [
+            "libjvm.so.CompileBroker::compiler_thread_loop",
+            ".C2Compiler::compile_method",
+            ".itable stub",
+            "itable stub",
+        ] {
             assert_eq!(RuntimeWork::of(name), Some(RuntimeWork::Compilation), "{name}");
         }
         assert_eq!(["WorkerThread::run()", "runtime.mallocgc"].map(RuntimeWork::of), [None; 2]);

@@ -5,6 +5,7 @@ use super::known::{self, has};
 use super::origin::CodeKind::{self, Dependency, Own, Runtime, StandardLibrary, Unknown};
 use super::origin::{CodeOrigin, origin};
 use super::own::DOMAINS;
+use super::profiling::{NATIVE_PROFILER, is_binary_of_profiler};
 
 /// Returns the kind of a library that only its name shows.
 pub(super) fn listed(name: &str, standard: &str, common: &str) -> CodeKind {
@@ -205,6 +206,9 @@ fn unshaded_jvm(package: &[&str]) -> CodeOrigin {
 
 pub(super) fn of_binary(path: &str) -> CodeOrigin {
     let file = path.rsplit(['/', '\\']).next().unwrap_or_default();
+    if is_binary_of_profiler(file) {
+        return origin(NATIVE_PROFILER, Runtime);
+    }
     if let Some(assembly) = file.strip_suffix(".dll").map(dotnet).filter(|found| found.kind != Own) {
         return assembly;
     }

@@ -8,8 +8,9 @@ use super::languages::{
     after, first, go, is_jvm_package, javascript, jvm, listed, of_binary, php, php_namespace, python, python_package,
     ruby, ruby_constant,
 };
-use super::own::OwnCode;
+use super::own::{OwnCode, is_bare_domain};
 use super::position::{NamedPosition, is_interpreter_frame, unnamed_binary, with_binary, without_tier};
+use super::profiling::{NATIVE_PROFILER, is_profiler_in_jvm};
 use super::program::ProfiledProgram;
 use super::{synthetic, without_signature};
 
@@ -96,7 +97,7 @@ impl Frame<'_> {
             && self.binary.is_empty()
             && !self.name.starts_with('[')
             && unnamed_binary(self.name).is_none();
-        let CodeOrigin { library, mut kind } = match found.kind {
+        let CodeOrigin { mut library, mut kind } = match found.kind {
             _ if is_in_jvm && found.library.is_empty() => without_package(frame.name),
             Own if is_in_jvm && is_bare && self.name.contains("::") && !is_of_java_perf_map(self.name) => {
                 origin("libjvm.so", Runtime)
@@ -108,6 +109,9 @@ impl Frame<'_> {
             StandardLibrary if is_in_jvm && found.library.ends_with(".so") => origin(found.library, Runtime),
             _ => found,
         };
+        if library == "libjvm.so" && is_profiler_in_jvm(with_binary(frame.name).map_or(frame.name, |(_, name)| name)) {
+            NATIVE_PROFILER.clone_into(&mut library);
+        }
         if library.split_once('/').is_some_and(|(host, _)| host.contains('.')) {
             kind = frame.kind_of_go_module(&library, kind, own.service);
         }
@@ -297,10 +301,22 @@ fn qualified_name(name: &str) -> &str {
     path.split_once('/').filter(|(module, _)| has_module && !module.contains('$')).map_or(path, |(_, rest)| rest)
 }
 
-/// Returns the parts of a name before its first type.
+/// Returns the parts of a name before its class. A package can have capitals too, as `org.HdrHistogram` has.
 fn package_of(path: &str) -> Vec<&str> {
+    let outer = first(path, &['$']);
+    // In a name with slashes, the class is the last part. Only the address of a hidden class can follow it.
+    let class = first(outer, &['.']);
+    let class = class.split_once("/0x").map_or(class, |(class, _)| class);
+    if let Some((package, _)) = class.rsplit_once('/') {
+        return package.split('/').collect();
+    }
     let mut parts: Vec<&str> = path.split(['/', '.']).collect();
-    parts.truncate(parts.iter().position(|part| is_type(part)).unwrap_or(0));
+    let length = match parts.iter().position(|part| is_type(part)) {
+        // No class is directly in a top-level domain. It is the part before the method, or before a nested class.
+        Some(1) if is_bare_domain(parts[0]) => outer.matches('.').count().saturating_sub(usize::from(outer == path)),
+        first_type => first_type.unwrap_or(0),
+    };
+    parts.truncate(length);
     parts
 }
 
@@ -385,6 +401,12 @@ mod tests {
         okhttp3/internal/Http.call|||okhttp3|dependency
         com/acme/shop/cart/Cart.add:12_[j]|||com.acme.shop|own code
         shop/Shop.main|||shop|own code
+        org/HdrHistogram/ConcurrentHistogram$Counts.<init>|||org.HdrHistogram|dependency
+        org.HdrHistogram.Histogram.recordValue|||org.HdrHistogram|dependency
+        void org.HdrHistogram.Histogram$Counts.<init>(int)|||org.HdrHistogram|dependency
+        de/Acme/Shop/Cart.add|||de.Acme.Shop|own code
+        com.Acme.shop.Cart.add|||com.Acme.shop|own code
+        com/acme/Cart/0x0800.run|||com.acme|own code
         wiremock/org/eclipse/jetty/server/Server.handle|||org.eclipse.jetty|dependency
         com/acme/libs/io/netty/channel/Pipeline.read|||io.netty|dependency
         com/acme/shaded/okhttp3/Call.execute|||okhttp3|dependency

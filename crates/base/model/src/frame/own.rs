@@ -62,7 +62,8 @@ impl OwnCode<'_> {
     /// other organisations are dependencies.
     pub fn foreign<'l>(&self, totals: &'l BTreeMap<String, f64>) -> BTreeSet<&'l str> {
         // The summaries of older versions have packages as own code that are known by now.
-        let is_known = |library: &str| jvm(&Vec::from_iter(library.split('.'))).kind != CodeKind::Own;
+        let is_known =
+            |library: &str| is_bare_domain(library) || jvm(&Vec::from_iter(library.split('.'))).kind != CodeKind::Own;
         let mut foreign = BTreeSet::new();
         // Namespaces of .NET and PHP have capitals. They do not compete with folders and binaries of the same service.
         for has_capital in [false, true] {
@@ -111,6 +112,11 @@ pub fn may_be_bundle(library: &str) -> bool {
     has("build dist out", library)
 }
 
+/// Returns whether a name is a top-level domain that is not also a usual folder or a package of Go, as `net` is.
+pub(super) fn is_bare_domain(name: &str) -> bool {
+    has("com org", name)
+}
+
 fn is_package(library: &str) -> bool {
     let is_name =
         |part: &str| part.starts_with(char::is_alphabetic) && part.chars().all(|c| c.is_alphanumeric() || c == '_');
@@ -150,6 +156,7 @@ mod tests {
             ("io.github.ann io.github.resilience4j", "io.github.resilience4j"),
             ("com.github.ann shop.com.jayway com.github.rare", "shop.com.jayway com.github.rare"),
             ("org.thymeleaf.engine de.acme.shop", "org.thymeleaf.engine"),
+            ("com.timgroup.statsd org com.example.orders", "com.timgroup.statsd"),
             ("Acme.Shop Rare.Pdf Acme.Common", "Rare.Pdf"),
             (r"public App\Shop Rare\Pipe App\Http", r"Rare\Pipe"),
             ("main libprice.so a.out example.com/shop workers", ""),

@@ -107,6 +107,7 @@ pub fn table_for_ui() -> impl Serialize {
         words: Vec<Word>,
         meanings: &'static [&'static Meaning],
         profilers: &'static [&'static str],
+        agents: &'static [&'static str],
         container_labels: &'static [&'static str],
         namespace_labels: &'static [&'static str],
     }
@@ -115,6 +116,7 @@ pub fn table_for_ui() -> impl Serialize {
         words: SHORT_TYPES.iter().map(|short| Word { word: short.word, title: short.meanings[0].title }).collect(),
         meanings: MEANINGS,
         profilers: &crate::frame::PROFILERS,
+        agents: &crate::frame::AGENTS,
         container_labels: &crate::kubernetes::CONTAINER_LABELS,
         namespace_labels: &crate::kubernetes::NAMESPACE_LABELS,
     }

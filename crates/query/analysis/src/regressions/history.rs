@@ -14,7 +14,7 @@ use flamestore_flamegraph::{LibraryTotals, Tree, TreeLabels};
 use flamestore_model::kubernetes::{DIGEST_LABEL, TAG_LABEL, WORKLOAD_LABEL};
 use flamestore_model::labels::names;
 use flamestore_model::measure::Measure;
-use flamestore_model::senders::has_gc_profile;
+use flamestore_model::senders::{WarmUp, has_gc_profile};
 use flamestore_model::short_types::{StoredTypes, TypePart, word_for};
 use flamestore_model::{
     Fault, LabelQuery, LabelSet, LabelsWanted, Matcher, ProfileType, Select, Selector, SeriesPoints, TimeRange,
@@ -23,8 +23,8 @@ use flamestore_model::{
 use flamestore_report::regressions::Deployment;
 use flamestore_tasks::blocking;
 use flamestore_verdict::labels::{
-    VersionLabel, group_name, has_endpoints, instance_label, labels_of, may_restart, misses_leaks, other_labels,
-    splits_processes, version_label, warms_up_slowly,
+    VersionLabel, group_name, has_endpoints, instance_label, keeps_garbage, labels_of, may_restart, misses_leaks,
+    other_labels, splits_processes, version_label, warm_up,
 };
 use flamestore_verdict::regressions::deployments::mixes_deployments;
 use flamestore_verdict::regressions::digests::{Digests, Images, images_by_version};
@@ -87,8 +87,9 @@ pub(super) struct StoredHistory<'a> {
     pub(super) has_endpoints: bool,
     /// The profiler of some series cannot see a leak. The screen does not need this, and leaves it unset.
     pub(super) misses_leaks: bool,
-    /// The screen leaves this unset too.
-    pub(super) warms_up_slowly: bool,
+    pub(super) warm_up: WarmUp,
+    /// The live heap includes dead objects.
+    keeps_garbage: bool,
     /// The series belong to several workloads. The screen leaves this unset too.
     pub(super) mixes_workloads: bool,
     /// The labels that may confine a finding. The screen leaves this empty.
@@ -129,7 +130,6 @@ impl Session {
         history.period = period;
         history.choose_labels(&series, known_label);
         history.misses_leaks = misses_leaks(&series);
-        history.warms_up_slowly = warms_up_slowly(&series);
         history.other_labels = other_labels(&series, &self.limits.version_labels);
         history.mixes_workloads = subject.workload.is_none() && workloads::names(&Vec::from_iter(&series)).len() > 1;
         Ok(history)
@@ -241,7 +241,8 @@ impl Session {
             misses_leaks: false,
             period: None,
             may_restart: true,
-            warms_up_slowly: false,
+            warm_up: WarmUp::Quick,
+            keeps_garbage: false,
             mixes_workloads: false,
             other_labels: Vec::new(),
             further_part: None,
@@ -289,6 +290,8 @@ impl StoredHistory<'_> {
         self.instance_label = instance_label(series, &candidates);
         self.may_restart = may_restart(series, self.instance_label.as_deref());
         self.has_endpoints = has_endpoints(series);
+        self.warm_up = warm_up(series);
+        self.keeps_garbage = keeps_garbage(series);
         let further_part = self.subject.profile_type.further_part();
         self.further_part = further_part.filter(|_| series.iter().any(|set| has_gc_profile(&labels_of(set))));
     }
@@ -341,6 +344,8 @@ impl StoredHistory<'_> {
             unit_bytes: measure.unit_bytes(),
             period: self.period,
             may_restart: self.may_restart,
+            warm_up: self.warm_up,
+            keeps_garbage: self.keeps_garbage,
         }
     }
 

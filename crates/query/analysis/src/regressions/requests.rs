@@ -127,9 +127,10 @@ impl Counted<'_> {
         unless_refused("counts of requests", traffic)
     }
 
-    async fn judge(&self, traffic: &Sides<StoredTraffic>, explained: f64) -> Result<TrafficChange, Fault> {
+    /// `age_ms` is that of the later version at the start of its side.
+    async fn judge(&self, traffic: &Sides<StoredTraffic>, explained: f64, age_ms: i64) -> Result<TrafficChange, Fault> {
         let circumstances =
-            Circumstances { explained, warms_up_slowly: self.history.warms_up_slowly, ..Circumstances::default() };
+            Circumstances { explained, warm_up: self.history.warm_up, age_ms, ..Circumstances::default() };
         self.history
             .session
             .judge_traffic(Sides { before: &self.counts, after: &self.counts }, traffic, circumstances)
@@ -168,7 +169,7 @@ impl Counted<'_> {
         if remarks.iter().any(|known| known.version == version) {
             return Ok(());
         }
-        let change = self.judge(traffic, 0.0).await?;
+        let change = self.judge(traffic, 0.0, 0).await?;
         remarks.push(TrafficRemark::new(self.history.version_label.clone(), version, change));
         Ok(())
     }
@@ -178,7 +179,8 @@ impl Counted<'_> {
         let (Some(traffic), Some(measured)) = (self.traffic(&deploy.scopes).await?, deploy.measured) else {
             return Ok(None);
         };
-        let change = self.judge(&traffic, measured.other_functions).await?;
+        let age_ms = deploy.scopes.after.from_ms - deploy.since_ms;
+        let change = self.judge(&traffic, measured.other_functions, age_ms).await?;
         let Some(found) = requests::about_all_requests(deploy, change, changes_of(&traffic)) else { return Ok(None) };
         let state = self.recheck(&found, until_ms).await?;
         Ok(Some(Finding { ended_ms: requests::end_of(&found, state, until_ms), ..found }))
@@ -190,8 +192,8 @@ impl Counted<'_> {
             return Ok(Recheck::Ended);
         }
         let Some(recent) = self.traffic(&scopes).await? else { return Ok(Recheck::Unknown) };
-        let StoredHistory { session, warms_up_slowly, .. } = self.history;
-        let before = session.warm_baseline(&self.counts, &recent.before, *warms_up_slowly).await?;
+        let StoredHistory { session, warm_up, .. } = self.history;
+        let before = session.warm_baseline(&self.counts, &recent.before, *warm_up).await?;
         let changes = Changes { traffic: Sides { before: &before, after: &recent.after.traffic } };
         Ok(requests::recheck(known, &scopes.after, changes))
     }

@@ -55,6 +55,13 @@ fn a_helper_of_other_code_leaves_the_cause_to_its_new_caller() {
 }
 
 #[test]
+fn stacks_that_are_cut_within_a_recursive_hook_do_not_leave_the_cause_to_its_dispatcher() {
+    let whole = "serve;my.trace;route;my.list;dispatch;my.mask;compile 400";
+    let cut = "my.mask;next;dispatch;my.mask;compile 300, next;dispatch;my.mask;compile 200";
+    assert_eq!(cause_of(&format!("{whole}, {cut}"))[0], "my.mask");
+}
+
+#[test]
 fn a_torn_stack_does_not_move_the_cause_to_the_caller() {
     let stacks = |sign: u32| {
         format!("m;my.check;my.sign;hash {sign}, m;my.check;parse 3000, m;dumps;my.sign;hash 1, m;my.rest 4000")

@@ -122,6 +122,8 @@ fn end(fleet: &Fleet, from_ms: i64, levels: Sides<f64>) -> Option<i64> {
 
 #[cfg(test)]
 mod tests {
+    use flamestore_model::senders::WarmUp;
+
     use super::*;
     use crate::history::Method;
 
@@ -133,6 +135,8 @@ mod tests {
             unit_bytes: None,
             period: None,
             may_restart: true,
+            warm_up: WarmUp::Quick,
+            keeps_garbage: false,
         };
         let has_risen = |before: f64, after: f64| after >= min_risen_total(before, seconds);
         assert_eq!([has_risen(0.001, 0.01), has_risen(2.0, 2.8), has_risen(0.2, 2.2)], [false, false, true]);

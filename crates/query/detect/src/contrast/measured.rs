@@ -5,10 +5,10 @@
 //! shares.
 
 use flamestore_compare::{STEADIER, Sides};
-use flamestore_model::time::MINUTE_MS;
 use flamestore_report::regressions::{InstanceCount, MeasuredChange, MeasuredRange};
 
 use super::Contrast;
+use crate::deploys::MIN_AGE_MS;
 use crate::effects::runtime_change;
 use crate::finding::{Evidence, Finding};
 use crate::fleet::{Fleet, floor_to};
@@ -18,8 +18,6 @@ use crate::window::{SIDE_MS, Window};
 
 /// A cost is measured over at least this many steps of the timeline, because one step can hold both sides.
 const MIN_MEASURED_STEPS: i64 = 4;
-/// New processes cost more for this long, so the measured change of a deploy leaves that time out.
-const START_UP_MS: i64 = 5 * MINUTE_MS;
 
 /// Numbers of instances.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -63,6 +61,9 @@ impl Contrast {
 
     /// Divides the change of the cost of an instance that has a suspect.
     fn measured_change(&self, fleet: &Fleet, suspect: &Suspect) -> MeasuredChange {
+        if self.is_warming_up {
+            return self.change_of_causes(suspect);
+        }
         let parts = nearest_parts(fleet, self.windows.as_ref());
         let ratio_of_one = parts.as_ref().map(|part| part.load.per_instance()).ratio();
         let ratio_of_all = parts.as_ref().map(|part| part.load.mean()).ratio();
@@ -88,6 +89,14 @@ impl Contrast {
         }
     }
 
+    /// Returns the change that the causes add at equal load. During a warm-up, no more than that is known to last.
+    fn change_of_causes(&self, suspect: &Suspect) -> MeasuredChange {
+        let own = suspect.change / suspect.affected;
+        let others = self.suspects.iter().filter(|other| other.function != suspect.function);
+        let other_functions: f64 = others.map(|other| other.change).sum();
+        MeasuredChange::new(own + other_functions, own, 0.0, other_functions)
+    }
+
     /// Returns the ratio of the load if that of the whole cost is another one than between the windows.
     fn load_ratio_with(&self, cost_ratio: f64) -> f64 {
         self.load_ratio * cost_ratio / self.cost_ratio()
@@ -101,7 +110,8 @@ fn nearest_parts(fleet: &Fleet, sides: Sides<&Window>) -> Sides<Window> {
     let step_ms = fleet.step_ms;
     let round_up = |time_ms: i64| floor_to(time_ms + step_ms - 1, step_ms);
     let length_ms = round_up((before.scope.length().max(SIDE_MS) / 4).max(MIN_MEASURED_STEPS * step_ms));
-    let after_from_ms = round_up(after.scope.from_ms + (after.scope.length() / 4).min(START_UP_MS));
+    // A slow warm-up is before the window, but the instances of a rollout start some minutes apart.
+    let after_from_ms = round_up(after.scope.from_ms + (after.scope.length() / 4).min(MIN_AGE_MS));
     let after_until_ms = after_from_ms + length_ms;
     // In the last step of the first side, its instances are drained or changed.
     let last_step_ms = floor_to(before.scope.until_ms, step_ms) - step_ms;

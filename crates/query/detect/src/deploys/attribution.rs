@@ -7,8 +7,9 @@
 //! | The cost is an old one | A rollback loses a saving | [`is_restored_by_rollback`] |
 
 use flamestore_compare::Sides;
+use flamestore_model::senders::WarmUp;
 
-use super::{Deploy, MIN_AGE_MS, WARM_AGE_MS};
+use super::{Deploy, MIN_AGE_MS};
 use crate::change_point::{MIN_DURATION_MS, RECOVERED_PART};
 use crate::fleet::Fleet;
 use crate::grid::Grid;
@@ -18,8 +19,8 @@ use crate::statistics::{LIKELY_SCORE, MAX_PART_OF_RISE, Share};
 use crate::suspect::Suspect;
 use crate::window::SIDE_MS;
 
-/// The least change during the warm-up. A function that adds 10 % to a new version is reported after [`MIN_AGE_MS`].
-/// One that adds 2 % may only fill a cache, and is reported if it still does after [`WARM_AGE_MS`].
+/// The least change in a short window. A function that adds 10 % to a new version is reported after [`MIN_AGE_MS`]. One
+/// that adds 2 % may only fill a cache, and is reported once the window is as long as the slowest warm-up.
 const MIN_EARLY_CHANGE: f64 = 0.04;
 /// The number of slices of a side that must all show some work. A spike of ten minutes is missing in one of them.
 const SLICES: i64 = 3;
@@ -55,7 +56,7 @@ pub(super) async fn is_taken_over<H: History>(
 
 /// Returns whether a change came with a version, and not just at about its time. All of these must hold:
 ///
-/// - It is large, or the version has warmed up.
+/// - It is large, or its window is long.
 /// - The new version has it in its first minutes and in each slice. A later step or a spike fails that.
 /// - The old version does not have it in its last minutes. A feature flag changes both versions.
 /// - The new version still has it after its window. The grid cannot tell that for a canary.
@@ -69,7 +70,7 @@ pub(super) async fn belongs_to_version<H: History>(
 ) -> Result<bool, H::Error> {
     let Sides { before: old, after: new } = deploy.spans(fleet);
     let Sides { before, after } = &deploy.contrast.windows;
-    if after.load.covered_ms < WARM_AGE_MS as f64 && suspect.change < MIN_EARLY_CHANGE {
+    if after.load.covered_ms < WarmUp::Slow.ms() as f64 && suspect.change < MIN_EARLY_CHANGE {
         return Ok(false);
     }
     let window = &after.scope;

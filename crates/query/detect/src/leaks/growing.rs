@@ -9,7 +9,7 @@ use flamestore_compare::heap_period;
 use super::{Leak, LeakReading, MIN_OUTGROWTH};
 use crate::history::ValueMeaning;
 use crate::levels::GaugeReadings;
-use crate::lives::{Criteria, MIN_FAST_LIFE_MS, MIN_LIFE_MS, fast_growth};
+use crate::lives::{Criteria, MIN_FAST_LIFE_MS, MIN_LIFE_MS, fast_growth, shortest_ramp_ms};
 use crate::ramp::Ramp;
 use crate::statistics::median;
 use crate::trend::Level;
@@ -80,14 +80,13 @@ fn leak_of(
 }
 
 /// Returns the growth of the smallest leak.
-fn min_amount(measure: ValueMeaning) -> f64 {
+pub(crate) fn min_amount(measure: ValueMeaning) -> f64 {
     MIN_SAMPLES * measure.unit_bytes.map_or(1.0, |bytes| heap_period(bytes, measure.period))
 }
 
-/// A ramp runs between the middles of cells, so it needs only 80 % of the shortest life.
 fn has_lasted(leak: &Leak, is_fast: bool) -> bool {
     let min_life_ms = if is_fast { MIN_FAST_LIFE_MS } else { MIN_LIFE_MS };
-    leak.ramp.duration_ms() >= 0.8 * min_life_ms as f64
+    leak.ramp.duration_ms() >= shortest_ramp_ms(min_life_ms) as f64
 }
 
 /// One sample can stand for thousands of objects, so the unevenness of a rise must tell the number of samples.

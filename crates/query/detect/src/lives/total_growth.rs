@@ -81,6 +81,8 @@ pub(crate) fn suffixes(life: &HistoryScope, is_for_fast_leak: bool) -> Vec<Histo
 
 #[cfg(test)]
 mod tests {
+    use flamestore_model::senders::WarmUp;
+
     use super::*;
     use crate::history::{LoadPoint, Method, VersionSeries};
 
@@ -91,6 +93,8 @@ mod tests {
         unit_bytes: Some(1.0),
         period: None,
         may_restart: true,
+        warm_up: WarmUp::Quick,
+        keeps_garbage: false,
     };
 
     #[test]

@@ -1,7 +1,7 @@
 //! Watches the level of the mean instance, and that of the largest. A leak in one pod of 300 hardly moves their mean.
 //!
 //! - *Slow growth* asks for an analysis when a level is a tenth above its lowest since the last one, but at most every
-//!   two hours.
+//!   two hours, or every 30 minutes in a heap that keeps its garbage.
 //! - *Fast growth* asks as soon as it has lasted for 30 minutes and has the size of a [fast leak](fast_growth). A leak
 //!   can have only a part of that growth, so it asks in each round until it has twice that size, and then every 15
 //!   minutes.
@@ -70,7 +70,9 @@ impl GrowthCheck {
         let largest = largest.as_ref().unwrap_or(fleet);
         let has_mean_grown = has_grown(&mut self.level, fleet);
         let has_largest_grown = has_grown(&mut self.largest_level, largest);
-        let is_slow_due = (has_mean_grown || has_largest_grown) && scope.until_ms - analysed_ms >= PAUSE_MS;
+        // Each collection of a JVM's old generation interrupts a fast growth, and can confirm a leak.
+        let pause_ms = if measure.keeps_garbage { 2 * WINDOW_MS } else { PAUSE_MS };
+        let is_slow_due = (has_mean_grown || has_largest_grown) && scope.until_ms - analysed_ms >= pause_ms;
         let watched = if runs_away(largest, fleet, measure) { largest } else { fleet };
         Ok(self.has_grown_fast(watched, measure) || is_slow_due)
     }

@@ -1,13 +1,15 @@
 //! Compares each young version with its predecessor, at a few ages.
 //!
-//! In the first quarter of an hour, a function must add 3 %, since the full analysis reports no small change during a
-//! warm-up. After 30 minutes and after two hours, the smallest cause counts.
+//! At first, a function must add 3 %, since the full analysis reports no small change in a short window. One of these
+//! ages is the first at which a JVM can be judged. After 30 minutes and after two hours, the smallest cause counts.
 
 use flamestore_compare::MIN_CAUSE;
+use flamestore_model::senders::WarmUp;
 use flamestore_model::time::{HOUR_MS, MINUTE_MS};
 use serde::{Deserialize, Serialize};
 
 use super::has_risen;
+use crate::amounts::LASTING_MS;
 use crate::contrast::MIN_SAMPLES;
 use crate::fleet::{Fleet, VersionSpan};
 use crate::function_shares::FunctionShares;
@@ -22,10 +24,11 @@ struct Checkpoint {
     min_change: f64,
 }
 
-const CHECKPOINTS: [Checkpoint; 5] = [
+const CHECKPOINTS: [Checkpoint; 6] = [
     Checkpoint { age_ms: deploys::MIN_AGE_MS, min_change: 0.03 },
     Checkpoint { age_ms: 9 * MINUTE_MS, min_change: 0.03 },
     Checkpoint { age_ms: 14 * MINUTE_MS, min_change: 0.03 },
+    Checkpoint { age_ms: WarmUp::Slow.ms() + LASTING_MS, min_change: 0.03 },
     Checkpoint { age_ms: 30 * MINUTE_MS, min_change: MIN_CAUSE },
     Checkpoint { age_ms: 2 * HOUR_MS, min_change: MIN_CAUSE },
 ];

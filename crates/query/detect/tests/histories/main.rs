@@ -3,6 +3,7 @@
 mod evaluation;
 mod failures;
 mod generator;
+mod jvm;
 #[path = "../../../compare/tests/explain/programs.rs"]
 mod programs;
 #[path = "../../../compare/tests/explain/random.rs"]

@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use flamestore_detect::{Finding, History, HistoryScope, InstanceSpan, LoadPoint, ValueMeaning, VersionSeries, detect};
 use flamestore_flamegraph::{Tree, TreeMerger};
 use flamestore_model::frame::without_position;
+use flamestore_model::senders::WarmUp;
 use regex::{NoExpand, Regex};
 use serde_json::Value;
 
@@ -208,6 +209,8 @@ fn is_right(folder: &Path, case: &Value, seed: u64) -> bool {
             unit_bytes: None,
             period: None,
             may_restart: true,
+            warm_up: WarmUp::Quick,
+            keeps_garbage: false,
         };
         let found = now(detect(&history, measure, ms(history.changed - 10), ms(history.end), 32 << 20)).regressions;
         let version = ["rolling", "canary"].contains(&scenario).then_some("2");

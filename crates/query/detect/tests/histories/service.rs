@@ -12,6 +12,7 @@ use flamestore_detect::{
 };
 use flamestore_flamegraph::{FrameOrigin, Tree, TreeMerger};
 use flamestore_model::frame::{CodeKind, Frame};
+use flamestore_model::senders::WarmUp;
 
 use crate::programs::Program;
 use crate::random::Random;
@@ -85,6 +86,8 @@ pub(crate) struct Service {
     pub(crate) has_versions: bool,
     pub(crate) has_pods: bool,
     pub(crate) may_restart: bool,
+    pub(crate) warm_up: WarmUp,
+    pub(crate) keeps_garbage: bool,
     /// The samples that a pod takes in a minute at the load 1.
     pub(crate) samples: f64,
     pub(crate) profile_ms: i64,
@@ -113,6 +116,8 @@ impl Service {
         ValueMeaning {
             period: None,
             may_restart: self.may_restart,
+            warm_up: self.warm_up,
+            keeps_garbage: self.keeps_garbage,
             method: if self.is_level { Method::Growth } else { self.method.unwrap_or(SHARES) },
             unit_seconds: (!self.is_level).then_some(1e-9),
             unit_bytes: self.is_level.then_some(1.0),

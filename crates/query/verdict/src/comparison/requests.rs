@@ -5,6 +5,7 @@
 
 use flamestore_compare::Sides;
 use flamestore_model::meaning::is_waiting;
+use flamestore_model::senders::WarmUp;
 use flamestore_model::{ProfileType, QuantityKind};
 use flamestore_report::traffic::{RequestVerdict, TrafficChange};
 use flamestore_report::{Conclusion, Report, Row, Warning};
@@ -50,7 +51,8 @@ pub fn circumstances(report: &Report, remaining_causes: &[&Row], right: &SideFac
         explained: remaining_causes.iter().map(|row| row.change).sum(),
         noise: report.noise,
         is_of_runs: report.is_of_runs(),
-        warms_up_slowly: right.labels.warms_up_slowly || report.warnings.contains(&Warning::WarmingUp),
+        warm_up: if report.warnings.contains(&Warning::WarmingUp) { WarmUp::Slow } else { right.labels.warm_up },
+        age_ms: 0,
     }
 }
 

@@ -5,10 +5,11 @@ use std::ops::Range;
 
 use flamestore_flamegraph::quantity::{Quantities, QuantitySeries, Summary};
 use flamestore_model::labels::names::SERVICE_NAME;
+use flamestore_model::senders::WarmUp;
 use flamestore_model::{LabelSet, value_of};
 use flamestore_report::runs::{RUN_LABEL, RunKind};
 
-use crate::labels::{has_endpoints, instance_label, splits_processes, warms_up_slowly};
+use crate::labels::{has_endpoints, instance_label, splits_processes, warm_up};
 
 /// Sides have the same instances if they share this part of them: after one of five pods was replaced, but not after two.
 const MIN_SAME_INSTANCES: f64 = 0.8;
@@ -42,7 +43,7 @@ pub struct SideLabels {
     /// The label that names its instances.
     pub instance: Option<String>,
     pub has_endpoints: bool,
-    pub warms_up_slowly: bool,
+    pub warm_up: WarmUp,
     /// `None` unless all series have the same one.
     pub run: Option<RunKind>,
 }
@@ -63,7 +64,7 @@ impl SideLabels {
             service: if services.len() == 1 { services.into_iter().collect() } else { String::new() },
             instance: instance_label(series, &[]),
             has_endpoints: has_endpoints(series),
-            warms_up_slowly: warms_up_slowly(series),
+            warm_up: warm_up(series),
             run: if runs.len() == 1 { runs.into_iter().flatten().find_map(RunKind::parse) } else { None },
         }
     }

@@ -4,7 +4,7 @@
 //! in `run;sentry_sdk.send;gzip.compress`, the time of `compress` belongs to `sentry_sdk`.
 
 use flamestore_flamegraph::{FrameOrigin, Tree};
-use flamestore_model::frame::{CodeKind, OwnCode, is_profiler};
+use flamestore_model::frame::{CodeKind, OwnCode, is_agent, is_profiler};
 use flamestore_report::regressions::PROFILING;
 
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -21,20 +21,29 @@ pub fn owner_in(tree: &Tree, function: &str, own: OwnCode<'_>) -> Owner {
     let largest = nodes.max_by_key(|(_, total)| *total).map(|(node, _)| node);
     let stack = std::iter::successors(largest, |node| Some(tree.parents()[*node as usize]));
     let mut origins = stack.take_while(|node| *node != 0).filter_map(|node| tree.origin(node));
+    if is_profiling(origins.clone()) {
+        return Owner { library: Some(PROFILING.to_owned()), is_inferred: false };
+    }
     let Some(FrameOrigin { kind, library, file }) = origins.find(|origin| !works_for_its_caller(origin)) else {
         return Owner::default();
     };
     match kind {
         CodeKind::Own => Owner { library: None, is_inferred: file.is_empty() && own.guesses(function, library) },
-        _ if is_profiler(library) => Owner { library: Some(PROFILING.to_owned()), is_inferred: false },
         CodeKind::Dependency => Owner { library: Some(library.clone()), is_inferred: false },
         _ => Owner::default(),
     }
 }
 
-/// A profiler in the standard library, such as Go's, works for nobody.
+/// Returns whether a stack, from its leaf upwards, is the work of a profiler or of its agent. A library that a profiler calls
+/// works for it. One that an agent calls may only be traced.
+fn is_profiling<'a>(stack: impl Iterator<Item = &'a FrameOrigin> + Clone) -> bool {
+    let mut below_own_code = stack.take_while(|origin| origin.kind != CodeKind::Own);
+    let nearest = below_own_code.clone().find(|origin| !works_for_its_caller(origin));
+    nearest.is_some_and(|origin| is_agent(&origin.library)) || below_own_code.any(|origin| is_profiler(&origin.library))
+}
+
 fn works_for_its_caller(origin: &FrameOrigin) -> bool {
-    matches!(origin.kind, CodeKind::Runtime | CodeKind::StandardLibrary) && !is_profiler(&origin.library)
+    matches!(origin.kind, CodeKind::Runtime | CodeKind::StandardLibrary)
 }
 
 #[cfg(test)]
@@ -56,6 +65,10 @@ mod tests {
         for (stack, library) in [
             ("run (threading.py:9);send (sentry_sdk/worker.py:3);compress (gzip.py:5)", Some("sentry_sdk")),
             ("main.serve;net/http/pprof.Profile;runtime/pprof.StopCPUProfile", Some(PROFILING)),
+            (".[libc.so.6+0x3c04f];.WallClockASGCT::sharedSignalHandler", Some(PROFILING)),
+            ("com/datadog/debugger/sink/ProbeStatusSink.flush;com/squareup/moshi/Moshi.adapter", Some(PROFILING)),
+            ("java/lang/Thread.run;com/timgroup/statsd/StatsDSender$1.run;java/lang/Thread.sleep", Some(PROFILING)),
+            ("datadog/trace/instrumentation/RouteHandlerWrapper.handle;io/vertx/ext/Body.read", Some("io.vertx")),
             ("net/http.(*persistConn).readLoop", None),
             ("main.serve", None),
         ] {

@@ -12,6 +12,7 @@
 
 use flamestore_model::TimeRange;
 use flamestore_model::marks::Mark;
+use flamestore_model::senders::WarmUp;
 use flamestore_model::time::{MILLISECOND_NANOS, MINUTE_MS};
 use flamestore_report::traffic::{AllRequests, RequestVerdict};
 
@@ -20,10 +21,6 @@ use super::changes::{Changes, is_same};
 
 /// A smaller growth, such as 15 %, can come from another machine.
 pub(crate) const MIN_CHANGE: f64 = flamestore_detect::MIN_CHANGE_OF_ALL;
-/// New processes cost more for this time, as those of Go do.
-const WARM_UP_MS: i64 = MINUTE_MS;
-/// A JVM and .NET compile for this time. So ten minutes of them give no verdict.
-const SLOW_WARM_UP_MS: i64 = 15 * MINUTE_MS;
 /// The growth must last for this time after the warm-up. A side of three minutes is too short for that.
 const MIN_WARM_MS: i64 = 2 * MINUTE_MS;
 
@@ -35,7 +32,9 @@ pub struct Circumstances {
     /// A change of the cost up to this size is noise.
     pub noise: f64,
     pub is_of_runs: bool,
-    pub warms_up_slowly: bool,
+    pub warm_up: WarmUp,
+    /// The age that the processes of the later side are known to have at its start.
+    pub age_ms: i64,
 }
 
 /// Returns `None` if the requests cost about the same. A verdict that [`may_be_warm_up`] needs a second look.
@@ -69,14 +68,14 @@ pub fn lasts(warm: Changes<'_>, circumstances: Circumstances) -> bool {
 }
 
 /// Returns the time in which the processes of the later side are warm, unless it is too short.
-pub fn warm_time(after: &Traffic, warms_up_slowly: bool) -> Option<TimeRange> {
-    second_half(after.range, if warms_up_slowly { SLOW_WARM_UP_MS } else { WARM_UP_MS })
+pub fn warm_time(after: &Traffic, circumstances: Circumstances) -> Option<TimeRange> {
+    second_half(after.range, circumstances.warm_up.ms() - circumstances.age_ms)
 }
 
 /// Returns the part of a baseline to compare warm processes with, or `None` for all of it. A slow warm-up of the baseline itself
 /// would hide their growth.
-pub fn warm_time_of_baseline(before: &Traffic, warms_up_slowly: bool) -> Option<TimeRange> {
-    if warms_up_slowly { second_half(before.range, 0) } else { None }
+pub fn warm_time_of_baseline(before: &Traffic, warm_up: WarmUp) -> Option<TimeRange> {
+    if warm_up == WarmUp::Slow { second_half(before.range, 0) } else { None }
 }
 
 /// Also leaves out a warm-up that is longer than the first half.
@@ -164,13 +163,15 @@ mod tests {
 
     #[test]
     fn a_side_is_warm_in_its_second_half_and_after_its_warm_up() {
-        let warm_from_minute = |minutes: i64, warms_up_slowly| {
+        let warm_from_minute = |minutes: i64, warm_up: WarmUp, age_minutes: i64| {
             let side = Traffic { range: TimeRange::from_millis(0, minutes * MINUTE_MS), ..traffic(3.0, &BASE) };
-            warm_time(&side, warms_up_slowly).map(|range| range.from_nanos / MILLISECOND_NANOS / MINUTE_MS)
+            let circumstances = Circumstances { warm_up, age_ms: age_minutes * MINUTE_MS, ..Circumstances::default() };
+            warm_time(&side, circumstances).map(|range| range.from_nanos / MILLISECOND_NANOS / MINUTE_MS)
         };
-        assert_eq!(warm_from_minute(10, false), Some(5));
-        assert_eq!(warm_from_minute(3, false), None);
-        assert_eq!(warm_from_minute(10, true), None);
-        assert_eq!(warm_from_minute(20, true), Some(15));
+        assert_eq!(warm_from_minute(10, WarmUp::Quick, 0), Some(5));
+        assert_eq!(warm_from_minute(3, WarmUp::Quick, 0), None);
+        assert_eq!(warm_from_minute(10, WarmUp::Slow, 0), None);
+        assert_eq!(warm_from_minute(20, WarmUp::Slow, 0), Some(15));
+        assert_eq!(warm_from_minute(10, WarmUp::Slow, 15), Some(5));
     }
 }
