@@ -41,6 +41,8 @@ pub struct Finding {
     pub measured: Option<MeasuredChange>,
     /// The caller of the detection adds it, if the service has counts of requests.
     pub requests: Option<TrafficChange>,
+    /// The caller of the detection sets it if the finding is not worth an alert. It is a clause that follows "because".
+    pub notice_reason: Option<String>,
     /// Its own function has grown with all its callees alike.
     pub has_grown_as_whole: bool,
     /// The additional rate or level of all affected instances.
@@ -102,8 +104,11 @@ impl Finding {
         }
     }
 
-    /// Returns whether the evidence is too weak for an alert.
+    /// Returns whether it is only listed, because its evidence is too weak for an alert or it has another reason.
     pub fn is_notice(&self) -> bool {
+        if self.notice_reason.is_some() {
+            return true;
+        }
         match &self.evidence {
             Evidence::Episode | Evidence::Creep => true,
             Evidence::Share { is_certain, .. } => !is_certain || self.is_step_of_scheduler(),

@@ -106,6 +106,7 @@ impl From<StoredFinding> for Finding {
             change: stored.change,
             measured: None,
             requests: stored.requests,
+            notice_reason: None,
             has_grown_as_whole: false,
             cost: stored.cost,
             instances: InstanceCount { affected: stored.affected_instances, total: stored.instances },
