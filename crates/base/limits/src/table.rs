@@ -185,6 +185,9 @@ limits! {
     deployment_labels: DeploymentLabels = DeploymentLabels::default(), Some("regressions.deployment-labels"), ENFORCED;
     /// Further labels of profiles that the alert of a finding gets, separated by commas.
     alert_labels: AlertLabels = AlertLabels::default(), Some("regressions.alert-labels"), ENFORCED;
+    /// A finding alerts and fails a rollout only if the causes of its deploy or change add this percentage to the cost of an
+    /// instance. Smaller ones are listed as notices.
+    min_regression_percent: f64 = 5.0, Some("regressions.min-percent"), ENFORCED;
     /// Prefixes of the libraries that are own code, separated by commas, such as `github.com/acme` or `org.acme`. A prefix
     /// after `-` excludes, and the longest prefix decides. Needed only where the inference of own code is wrong.
     own_code: Vec<String> = Vec::new(), Some("querier.own-code"), ENFORCED;

@@ -78,6 +78,7 @@ impl Toolbox {
         let traffic = first.traffic.iter().map(|line| arguments.shown(&line.words(str::to_owned)));
         notes.extend(traffic.map(|line| format!("Traffic of the first: {line}")));
         notes.extend(first.parts.iter().map(|parts| format!("Parts of the first: {}", arguments.shown(parts))));
+        notes.extend(first.notice_reason.iter().map(|reason| format!("The first is only a notice, because {reason}.")));
         notes.extend(first.remedy.iter().map(|remedy| format!("Advice for the first: {remedy}")));
         if first.function != ALL_FUNCTIONS {
             notes.push(format!("Lines of the first: {} {}", Tool::Lines.name(), own_lines(first)?.json()));

@@ -49,6 +49,9 @@ pub struct QueryLimits {
     pub(crate) deployment_labels: Vec<Vec<String>>,
     #[serde(default)]
     pub(crate) alert_labels: Vec<String>,
+    /// A fraction. A query-frontend of 0.7 sends none, and alerts for causes of any size.
+    #[serde(default)]
+    pub(crate) min_regression: f64,
     pub(crate) own_code: Vec<String>,
     pub(crate) source_hosts: SourceHosts,
     /// By the unit of a cost.
@@ -92,6 +95,7 @@ impl QueryLimits {
                 all.version_labels.clone_from(&limits.version_labels);
                 all.deployment_labels = limits.deployment_labels.groups();
                 all.alert_labels = limits.alert_labels.names().to_vec();
+                all.min_regression = limits.min_regression_percent.max(0.0) / 100.0;
                 all.own_code.clone_from(&limits.own_code);
                 all.source_hosts.clone_from(&limits.source_hosts);
                 let prices = [(CORES, limits.price_core_month), (BYTES, limits.price_gib_month / f64::from(1 << 30))];

@@ -49,7 +49,7 @@ pub(crate) struct Deploy {
     pub(crate) taken_over: f64,
 }
 
-/// A deploy without a regression, at which the load of an instance has changed a lot. That can hide one.
+/// A deploy at which the load or the cost of an instance has changed a lot. That can hide a regression.
 #[derive(Debug, Clone, PartialEq)]
 pub struct LoadChange {
     pub version: String,
@@ -201,14 +201,13 @@ impl Deploy {
         instance_ms(self.spans(fleet).after) / instance_ms(&fleet.whole).max(1.0)
     }
 
-    /// Returns the change of the load of an instance if it is large, and if the new version has no finding.
+    /// Returns the change of the load of an instance if it is large.
     ///
     /// The whole cost of an instance is asked first, because at a very low load the unchanged stacks are those of the
     /// background. A fall of the unchanged stacks counts too, because a slower function can make up for it.
-    pub(crate) fn load_change(&self, fleet: &Fleet, found: &[Finding]) -> Option<LoadChange> {
+    pub(crate) fn load_change(&self, fleet: &Fleet) -> Option<LoadChange> {
         let version = self.spans(fleet).after.name()?;
-        let has_finding = found.iter().any(|one| one.version.as_ref() == Some(&version));
-        if has_finding || self.contrast.is_warming_up || !self.contrast.has_samples() {
+        if self.contrast.is_warming_up || !self.contrast.has_samples() {
             return None;
         }
         let is_large = |ratio: &f64| ratio.is_finite() && !(LOWER_LOAD..=1.0 + canary::MIN_CHANGE).contains(ratio);

@@ -46,14 +46,14 @@ pub struct Detection<E> {
     /// The error that has ended the search for episodes and creeps. Alerts and gates depend on the regressions, so
     /// these stay.
     pub notices_error: Option<E>,
-    /// That of the latest deploy.
+    /// That of the latest deploy, also if it has a finding.
     pub load_change: Option<LoadChange>,
     /// The latest deploy, and those that have raised the cost. Only counts of requests can turn them into findings.
     pub unexplained: Vec<Finding>,
 }
 
 impl<E> Detection<E> {
-    pub(crate) fn of(regressions: Vec<Finding>, sufficiency: Sufficiency) -> Self {
+    pub fn of(regressions: Vec<Finding>, sufficiency: Sufficiency) -> Self {
         Detection {
             regressions,
             notices: Vec::new(),
@@ -63,6 +63,12 @@ impl<E> Detection<E> {
             load_change: None,
             unexplained: Vec::new(),
         }
+    }
+
+    /// Adds a finding to the regressions or to the notices.
+    pub fn add(&mut self, found: Finding) {
+        let list = if found.is_notice() { &mut self.notices } else { &mut self.regressions };
+        list.push(found);
     }
 }
 
@@ -174,7 +180,7 @@ async fn of_shares<H: History>(
     }
     detection.notices.extend(joined(found.extract_if(.., |one| one.is_notice()).collect()));
     let latest = deploys.last().filter(|deploy| deploy.contrast.windows.after.scope.until_ms > from_ms);
-    detection.load_change = latest.and_then(|deploy| deploy.load_change(fleet, &found));
+    detection.load_change = latest.and_then(|deploy| deploy.load_change(fleet));
     Ok(Detection { regressions: found, unexplained: unexplained::deploys(fleet, &deploys), ..detection })
 }
 

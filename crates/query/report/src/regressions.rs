@@ -4,6 +4,7 @@ mod deployment;
 mod incident;
 mod namesakes;
 mod relation;
+mod size;
 mod words;
 
 use std::cmp::Ordering;
@@ -22,6 +23,7 @@ use crate::traffic::{TrafficChange, TrafficLine};
 pub use deployment::Deployment;
 pub use incident::{FindingAcceptance, link_causes};
 pub use relation::{FindingIdentity, Relation, SAME_START_MS};
+pub use size::percent;
 
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
@@ -38,7 +40,7 @@ pub struct RegressionReport {
     /// The entries of `services` for `lockRegressions`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub lock_services: Vec<ServiceCheck>,
-    /// The findings that are only listed: those about further measures, and young, short or gradual changes.
+    /// The findings that are only listed: those about further measures, and small, young, short or gradual changes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub notices: Vec<Regression>,
     /// The entries of `services` for the further measures, which can only have notices. Another measure has an entry if its
@@ -166,9 +168,13 @@ pub struct Regression {
     pub group: String,
     pub kind: RegressionKind,
     /// The finding is in the list `notices`, and alerts or fails a gate only on request. It is about another measure
-    /// than CPU time, the live heap and locks, or it is too young, too short, too gradual or too uncertain for a regression.
+    /// than CPU time, the live heap and locks, or it is too small, young, short, gradual or uncertain for a regression.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_notice: bool,
+    /// The reason why a cause that was found is [not worth an alert](findings.md#which-findings-alert), as a clause that follows
+    /// "because".
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub notice_reason: Option<String>,
     pub service: String,
     /// The container, if the service has several. Each is examined alone.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -270,8 +276,8 @@ pub struct Regression {
     pub topic: Option<Topic>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub size: Option<Size>,
-    /// The measured change of an affected instance, with which `size` starts, and its parts. It is missing for leaks and
-    /// waiting, and if a version up to 0.6 has made the finding.
+    /// The measured change of an affected instance, and its parts. It is missing for leaks and waiting,
+    /// and if a version up to 0.6 has made the finding.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub measured: Option<MeasuredChange>,
     /// Present if [counts of requests](findings.md#counts-of-requests) cover `baseline` and `comparison`.
@@ -283,7 +289,7 @@ pub struct Regression {
     /// The own function has grown with all its callees alike, as it does with more calls.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_grown_as_whole: bool,
-    /// The parts of `measured` in words, such as `+61 % in main.save, +9 % for the runtime, +6 % load or unexplained`.
+    /// The parts of the measured change in words, those of a request if `size` is. An example is `+61 % in main.save, +9 % for the runtime, +6 % load or unexplained`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub parts: Option<String>,
     /// The service and the size, such as `catalog needs 76 % more CPU since 1.1`.
@@ -318,7 +324,7 @@ pub enum Topic {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "FindingSize")]
 pub struct Size {
-    /// Such as `76 % more CPU`, `grows by 320 MiB an hour` or `waits 6 times as long`.
+    /// Such as `76 % more CPU`, `13 % more CPU per request`, `grows by 320 MiB an hour` or `waits 6 times as long`.
     pub text: String,
     /// The increase that this cause alone brings at equal load, as a part of the baseline: of the cost of an affected
     /// instance, or of the waiting of the function. Missing for a leak, and if the baseline is near zero.
@@ -340,6 +346,10 @@ pub struct MeasuredChange {
     pub other_functions: f64,
     /// The load, and changes that no cause explains. Profiles cannot tell these apart.
     pub rest: f64,
+    /// The change of the whole cost at equal load, with the savings in other functions. It comes from counts of requests if the
+    /// traffic is equal, and otherwise from the unchanged stacks. Missing if only some instances of a version have the cause.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub at_equal_load: Option<f64>,
     /// The parts of `baseline` and `comparison` whose totals give `change`. They are next to the change, where the traffic differs
     /// least. Missing if the whole sides give it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -362,7 +372,8 @@ impl MeasuredChange {
     /// Returns the parts that the same shares give with another change between the whole sides.
     pub fn with_change(self, change: f64) -> Self {
         let factor = (1.0 + change) / (1.0 + self.change);
-        MeasuredChange::new(change, factor * self.function, factor * self.runtime, factor * self.other_functions)
+        let [function, runtime, others] = [self.function, self.runtime, self.other_functions].map(|part| factor * part);
+        MeasuredChange { at_equal_load: self.at_equal_load, ..MeasuredChange::new(change, function, runtime, others) }
     }
 
     pub fn new(change: f64, function: f64, runtime: f64, other_functions: f64) -> Self {
@@ -372,6 +383,7 @@ impl MeasuredChange {
             runtime,
             other_functions,
             rest: change - function - runtime - other_functions,
+            at_equal_load: None,
             ranges: None,
             is_of_all_instances: false,
         }

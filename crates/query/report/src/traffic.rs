@@ -17,11 +17,11 @@ pub const HOW_TO_COUNT_ENDPOINTS: &str = "A busier endpoint would look the same.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct TrafficChange {
-    /// The requests of all instances in a second, or those of a whole run.
+    /// The requests of all instances in a second, or those of a whole run. A finding has those of all versions.
     pub before: f64,
     pub after: f64,
     pub change: f64,
-    /// The change of the requests of one instance, if the number of instances differs.
+    /// The change of the requests of one instance, if that differs from `change`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub change_per_instance: Option<f64>,
     /// The change of the cost of all functions, divided by the requests. Gauges, waiting and wall time have none.

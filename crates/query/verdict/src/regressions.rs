@@ -4,13 +4,15 @@
 //!    further.
 //! 2. [`versions`] tells deploys and rebuilds, and [`digests`] treats images as versions.
 //! 3. After the search, [`requests`] tests its findings against the counts of requests.
-//! 4. [`details`] decides what a finding tells beside its function, and [`owner`] whose code it is.
-//! 5. [`status`] says whether the absence of further findings is an all-clear.
+//! 4. [`relevance`] decides which of them are worth an alert.
+//! 5. [`details`] decides what a finding tells beside its function, and [`owner`] whose code it is.
+//! 6. [`status`] says whether the absence of further findings is an all-clear.
 
 pub mod deployments;
 pub mod details;
 pub mod digests;
 pub mod owner;
+pub mod relevance;
 pub mod requests;
 pub mod status;
 pub mod subjects;

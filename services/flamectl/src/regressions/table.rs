@@ -47,7 +47,7 @@ pub(super) fn write(
             writeln!(out, "  {}: {}", plain(&size.text), plain(&cause))?;
         }
         let traffic = regression.traffic.iter().map(|line| line.words(str::to_owned));
-        for line in traffic.chain(regression.parts.clone()) {
+        for line in traffic.chain(regression.parts.clone()).chain(regression.notice_sentence()) {
             writeln!(out, "  {}", plain(&line))?;
         }
         if let Some(remedy) = &regression.remedy {

@@ -55,6 +55,7 @@ function sizeOf(regression: Regression): [title: string, text: string] {
 
 export function RegressionFacts({ regression }: { regression: Regression }) {
   const { type, kind, sinceMs, caller, endpoint, waiting, cost, unit, isNotice } = regression;
+  const noticeReason = regression.noticeReason ?? 'this is a notice';
   const everywhere = regression.function === ALL_FUNCTIONS;
   const notes = notesOf(regression).join(' · ');
   const where = describeLabels(regression);
@@ -76,7 +77,7 @@ export function RegressionFacts({ regression }: { regression: Regression }) {
           ['Affected', describeAffected(regression)],
           ['Since', formatInstant(sinceMs, utc.value)],
           ['Profile', type.title],
-          ...(isNotice ? [['Alert', 'none, because this is a notice'] as const] : []),
+          ...(isNotice ? [['Alert', `none, because ${noticeReason}`] as const] : []),
           ...(call ? [['Calls', <FunctionLink key="call" name={call} />] as const] : []),
           ...(endpoint ? [['Endpoint', endpoint] as const] : []),
           ...(notes ? [['Runtime', notes] as const] : []),

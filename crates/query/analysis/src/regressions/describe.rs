@@ -46,6 +46,7 @@ impl StoredHistory<'_> {
         let mut regression = Regression {
             kind: found.kind(),
             is_notice: found.is_notice(),
+            notice_reason: found.notice_reason.clone(),
             service: service.clone(),
             container: self.subject.container_name(),
             workload: self.subject.workload_name(),

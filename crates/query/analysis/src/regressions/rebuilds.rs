@@ -44,11 +44,11 @@ impl StoredHistory<'_> {
         until_ms: i64,
     ) -> Result<Described, Fault> {
         let mut detection = self.detect(from_ms, until_ms).await?;
-        let mut traffic = Box::pin(self.apply_requests(&mut detection, from_ms, until_ms)).await?;
+        let mut traffic = Box::pin(self.judge(&mut detection, from_ms, until_ms)).await?;
         let mut described = Vec::new();
         if let Some(history) = rebuilds {
             let mut of_images = history.detect(from_ms, until_ms).await?;
-            traffic.extend(Box::pin(history.apply_requests(&mut of_images, from_ms, until_ms)).await?);
+            traffic.extend(Box::pin(history.judge(&mut of_images, from_ms, until_ms)).await?);
             for found in of_images.regressions.iter().chain(&of_images.notices) {
                 if found.kind() == RegressionKind::Deploy {
                     detection.regressions.retain(|other| !repeats_rebuild(other, found));

@@ -4,6 +4,7 @@ use flamestore_compare::Sides;
 use flamestore_detect::{BASELINE_MS, Detection, Evidence, Finding, HistoryScope, Method, Recheck};
 use flamestore_model::{Fault, Selector};
 use flamestore_report::traffic::TrafficChange;
+use flamestore_verdict::regressions::relevance;
 use flamestore_verdict::regressions::requests::{self, RECENT_MS, TrafficRemark};
 use flamestore_verdict::traffic::all_requests::Circumstances;
 use flamestore_verdict::traffic::changes::Changes;
@@ -20,17 +21,19 @@ struct Counted<'a> {
 }
 
 impl StoredHistory<'_> {
-    /// Removes the findings that are only traffic, and adds the versions whose requests all cost more.
-    pub(super) async fn apply_requests(
+    /// Removes the findings that are only traffic, makes notices of those that are not worth an alert, and adds the versions whose
+    /// requests all cost more.
+    pub(super) async fn judge(
         &self,
         detection: &mut Detection<Fault>,
         from_ms: i64,
         until_ms: i64,
     ) -> Result<Vec<TrafficRemark>, Fault> {
-        if !requests::has_question(detection, self.measure().method) {
-            return Ok(Vec::new());
-        }
-        let Some(counted) = self.counted(from_ms.saturating_sub(BASELINE_MS), until_ms).await? else {
+        let has_question = requests::has_question(detection, self.measure().method);
+        let counted =
+            if has_question { self.counted(from_ms.saturating_sub(BASELINE_MS), until_ms).await? } else { None };
+        let Some(counted) = counted else {
+            self.apply_relevance(detection);
             return Ok(Vec::new());
         };
         let mut remarks = Vec::new();
@@ -39,12 +42,14 @@ impl StoredHistory<'_> {
                 findings.extend(counted.unless_traffic(found, &mut remarks).await?);
             }
         }
+        self.apply_relevance(detection);
         // The further measures of a service would only repeat a finding about all requests.
         if !self.subject.is_further_measure {
             for deploy in std::mem::take(&mut detection.unexplained) {
                 if !requests::has_cause(detection, &deploy)
                     && let Some(found) = counted.confirm(deploy, until_ms).await?
                 {
+                    let found = relevance::judged_alone(found, self.session.limits.min_regression);
                     requests::add_finding(detection, found, from_ms);
                 }
             }
@@ -52,7 +57,7 @@ impl StoredHistory<'_> {
         if let Some(load) = &detection.load_change
             && let Some(traffic) = counted.traffic(&load.scopes).await?
         {
-            counted.add_remark(&mut remarks, Some(load.version.clone()), &traffic).await?;
+            counted.add_remark(&mut remarks, Some(load.version.clone()), &load.scopes, &traffic).await?;
             detection.load_change = None;
         }
         Ok(requests::without_findings(remarks, &detection.regressions))
@@ -67,6 +72,13 @@ impl StoredHistory<'_> {
         let conditions = Selector::parse(selector)?.matchers;
         let counted = Box::pin(self.counted(from_ms, until_ms)).await?;
         Ok(counted.is_some_and(|it| !conditions.iter().any(|condition| it.counts.has_label(&condition.name))))
+    }
+
+    /// The findings about further measures are notices for that reason.
+    fn apply_relevance(&self, detection: &mut Detection<Fault>) {
+        if !self.subject.is_further_measure {
+            relevance::apply(detection, self.session.limits.min_regression);
+        }
     }
 
     /// Returns whether the requests of a finding about all of them still cost more.
@@ -127,28 +139,63 @@ impl Counted<'_> {
         unless_refused("counts of requests", traffic)
     }
 
-    /// `age_ms` is that of the later version at the start of its side.
-    async fn judge(&self, traffic: &Sides<StoredTraffic>, explained: f64, age_ms: i64) -> Result<TrafficChange, Fault> {
+    /// Returns the traffic of all versions in the times of some scopes. `own` is that of the scopes.
+    async fn traffic_of_service(
+        &self,
+        scopes: &Sides<HistoryScope>,
+        own: &Sides<StoredTraffic>,
+    ) -> Result<Option<Sides<StoredTraffic>>, Fault> {
+        if scopes.before.version.is_none() && scopes.after.version.is_none() {
+            return Ok(Some(own.clone()));
+        }
+        let whole = scopes.as_ref().map(|scope| HistoryScope { version: None, ..scope.clone() });
+        Box::pin(self.traffic(&whole)).await
+    }
+
+    /// `traffic` is that of the scopes. `age_ms` is that of the later version at the start of its side.
+    async fn judge(
+        &self,
+        scopes: &Sides<HistoryScope>,
+        traffic: &Sides<StoredTraffic>,
+        explained: f64,
+        age_ms: i64,
+    ) -> Result<TrafficChange, Fault> {
         let circumstances =
             Circumstances { explained, warm_up: self.history.warm_up, age_ms, ..Circumstances::default() };
-        self.history
-            .session
-            .judge_traffic(Sides { before: &self.counts, after: &self.counts }, traffic, circumstances)
-            .await
+        let counts = Sides { before: &self.counts, after: &self.counts };
+        let change = self.history.session.judge_traffic(counts, traffic, circumstances).await?;
+        let service = self.traffic_of_service(scopes, traffic).await?;
+        Ok(changes_of(traffic).within_service(change, service.as_ref().map(changes_of)))
     }
 
     /// Returns the finding with the change of its requests. If these explain it, it becomes a remark.
     async fn unless_traffic(&self, found: Finding, remarks: &mut Vec<TrafficRemark>) -> Result<Option<Finding>, Fault> {
         let Some(traffic) = self.traffic(&found.scopes).await? else { return Ok(Some(found)) };
         if self.is_traffic(&found, &traffic).await? {
-            self.add_remark(remarks, found.version, &traffic).await?;
+            self.add_remark(remarks, found.version, &found.scopes, &traffic).await?;
             return Ok(None);
         }
-        let traffic = match requests::measured_scopes(&found) {
-            Some(scopes) => self.traffic(&scopes).await?.unwrap_or(traffic),
-            None => traffic,
-        };
-        Ok(Some(requests::with_requests(found, changes_of(&traffic))))
+        let mut found = relevance::with_counted_cost(found, changes_of(&traffic));
+        if found.has_grown_as_whole
+            && let Some(service) = self.traffic_of_service(&found.scopes, &traffic).await?
+        {
+            found = relevance::unless_more_calls(found, changes_of(&service));
+        }
+        self.with_requests(found, traffic).await.map(Some)
+    }
+
+    /// Adds the requests of the minutes in which the size was measured, or else those of the whole sides.
+    async fn with_requests(&self, found: Finding, of_sides: Sides<StoredTraffic>) -> Result<Finding, Fault> {
+        let mut scopes = found.scopes.clone();
+        let mut traffic = of_sides;
+        if let Some(measured) = requests::measured_scopes(&found)
+            && let Some(of_measured) = self.traffic(&measured).await?
+        {
+            scopes = measured;
+            traffic = of_measured;
+        }
+        let service = self.traffic_of_service(&scopes, &traffic).await?;
+        Ok(requests::with_requests(found, changes_of(&traffic), service.as_ref().map(changes_of)))
     }
 
     async fn is_traffic(&self, found: &Finding, traffic: &Sides<StoredTraffic>) -> Result<bool, Fault> {
@@ -164,12 +211,13 @@ impl Counted<'_> {
         &self,
         remarks: &mut Vec<TrafficRemark>,
         version: Option<String>,
+        scopes: &Sides<HistoryScope>,
         traffic: &Sides<StoredTraffic>,
     ) -> Result<(), Fault> {
         if remarks.iter().any(|known| known.version == version) {
             return Ok(());
         }
-        let change = self.judge(traffic, 0.0, 0).await?;
+        let change = self.judge(scopes, traffic, 0.0, 0).await?;
         remarks.push(TrafficRemark::new(self.history.version_label.clone(), version, change));
         Ok(())
     }
@@ -180,7 +228,7 @@ impl Counted<'_> {
             return Ok(None);
         };
         let age_ms = deploy.scopes.after.from_ms - deploy.since_ms;
-        let change = self.judge(&traffic, measured.other_functions, age_ms).await?;
+        let change = self.judge(&deploy.scopes, &traffic, measured.other_functions, age_ms).await?;
         let Some(found) = requests::about_all_requests(deploy, change, changes_of(&traffic)) else { return Ok(None) };
         let state = self.recheck(&found, until_ms).await?;
         Ok(Some(Finding { ended_ms: requests::end_of(&found, state, until_ms), ..found }))

@@ -85,6 +85,7 @@ impl Contrast {
         MeasuredChange {
             ranges: Some([range_of(&parts.before), range_of(&parts.after)]),
             is_of_all_instances,
+            at_equal_load: (suspect.affected >= 1.0).then(|| self.cost_ratio() / self.load_ratio - 1.0),
             ..MeasuredChange::new(whole, in_affected_instance, runtime, other_functions)
         }
     }

@@ -87,11 +87,17 @@ impl Regression {
     /// one that is listed first stays.
     pub fn is_echo_of(&self, other: &Regression) -> bool {
         self.is_notice
+            && !self.is_further_cause_beside(other)
             && (!other.is_notice || other.cmp_by_cost(self).is_lt())
             && (self.state == RegressionState::Resolved) == (other.state == RegressionState::Resolved)
             && self.place() == other.place()
             && matches!(self.relation(other), Relation::Same | Relation::Echo)
             && (!other.is_about_lock() || self.call.as_ref().is_some_and(|call| call.contains("Lock")))
+    }
+
+    /// Two small causes below one own function are both listed, as two large ones are.
+    fn is_further_cause_beside(&self, other: &Regression) -> bool {
+        self.notice_reason.is_some() && self.profile_type == other.profile_type && self.function != other.function
     }
 
     /// Returns whether another finding of the same measure can be this one with a different function or version.
@@ -138,6 +144,15 @@ mod tests {
         ];
         use Relation::{Echo, Other, Same, Sibling};
         assert_eq!(others.map(|other| known.relation(&other)), [Same, Echo, Echo, Sibling, Other, Other]);
+    }
+
+    #[test]
+    fn a_small_cause_is_no_echo_of_another_one_in_its_caller() {
+        let large =
+            Regression { function: "xml.Encode".into(), caller: Some("main.save".into()), ..Default::default() };
+        let small = Regression { is_notice: true, notice_reason: Some("it is small".into()), ..large.clone() };
+        assert!(small.is_echo_of(&large));
+        assert!(!Regression { function: "gzip.Write".into(), ..small }.is_echo_of(&large));
     }
 
     #[test]

@@ -3,17 +3,12 @@
 use chrono::DateTime;
 use flamestore_model::ProfileType;
 use flamestore_model::meaning::table::{ALLOCATED_BYTES, GOROUTINES, WALL_TIME};
-use flamestore_model::measure::{Measure, instances, number};
+use flamestore_model::measure::{Measure, number};
 
-use super::{
-    ALL_FUNCTIONS, BYTES, CORES, MeasuredChange, Regression, RegressionKind, RuntimeEffect, Size, Topic, Waiting,
-};
-use crate::MAX_INSTANCE_RATIO;
+use super::size::MAX_FACTOR;
+use super::{ALL_FUNCTIONS, BYTES, CORES, Regression, RegressionKind, RuntimeEffect, Size, Topic, Waiting};
 use crate::costs::amount;
 use crate::traffic::{HOW_TO_COUNT, HOW_TO_COUNT_ENDPOINTS, TrafficChange};
-
-/// A larger factor says only that the baseline was near zero.
-const MAX_FACTOR: f64 = 100.0;
 
 const INFERRED: &str = "Own code was inferred from the packages. If this is a library, list yours in limits.own_code.";
 
@@ -23,8 +18,9 @@ impl Regression {
     pub fn put_into_words(&mut self, change: f64, waste: Option<&str>) {
         let topic = self.find_topic();
         self.topic = Some(topic);
-        self.size = Some(self.find_size(topic, change));
-        self.parts = self.usable_measurement().map(|measured| self.find_parts(measured));
+        let (text, parts) = self.size_in_words(change, self.resource(topic)).map(|it| (it.size, it.parts)).unzip();
+        self.size = Some(self.find_size(topic, change, text));
+        self.parts = parts;
         self.cause = Some(self.with_library(topic, self.find_cause(topic, waste)));
         self.remedy = self.remedy.take().or_else(|| self.usual_remedy(topic).map(str::to_owned));
         if self.may_be_more_calls() {
@@ -92,12 +88,13 @@ impl Regression {
         }
     }
 
-    fn find_size(&self, topic: Topic, change: f64) -> Size {
+    /// `measured` is the text of a measured change.
+    fn find_size(&self, topic: Topic, change: f64, measured: Option<String>) -> Size {
         if let Some(growth) = self.growth_per_hour {
             return Size { text: format!("grows by {} an hour", self.amount(growth)), change: None };
         }
         let Some(Waiting { before, after }) = self.waiting else {
-            return Size { text: self.more_resource(topic), change: Some(change) };
+            return Size { text: measured.unwrap_or_else(|| self.more_amount(topic)), change: Some(change) };
         };
         let object = if topic == Topic::Lock { " for a lock" } else { "" };
         if after < MAX_FACTOR * before {
@@ -108,59 +105,14 @@ impl Regression {
         }
     }
 
-    /// Returns the measured change, unless its baseline is near zero.
-    fn usable_measurement(&self) -> Option<MeasuredChange> {
-        self.measured.filter(|measured| measured.change.max(measured.function) < MAX_FACTOR)
+    fn more_amount(&self, topic: Topic) -> String {
+        let of_instance = self.cost / f64::from(self.instances.affected.max(1));
+        format!("{} more {}", self.amount(of_instance), self.resource(topic))
     }
 
-    /// The size stands alone in lists, so it also has the part of the function if that and the runtime are far from
-    /// the measured change, or if other causes are larger.
-    fn more_resource(&self, topic: Topic) -> String {
-        let resource = self.resource(topic);
-        let Some(MeasuredChange { change, function, runtime, other_functions, .. }) = self.usable_measurement() else {
-            return format!("{} more {resource}", self.amount(self.cost / f64::from(self.instances.affected.max(1))));
-        };
-        let mut text = format!("{} {} {resource}", percent(change.abs()), if change < 0.0 { "less" } else { "more" });
-        text += &self.basis();
-        if !(0.5..=2.0).contains(&((function + runtime) / change)) || other_functions > function {
-            text += &format!(" ({} from this cause)", signed_percent(function));
-        }
-        text
-    }
-
-    /// If the number of instances has changed, an instance and all of them have different changes. A canary says its number anyway.
-    fn basis(&self) -> String {
-        let Some(MeasuredChange { ranges: Some(ranges), is_of_all_instances, .. }) = self.measured else {
-            return String::new();
-        };
-        let [before, after] = ranges.map(|range| range.instances.round().max(1.0));
-        if before.max(after) <= MAX_INSTANCE_RATIO * before.min(after) {
-            String::new()
-        } else if is_of_all_instances {
-            format!(" in all ({before} → {})", instances(after))
-        } else if self.instances.affected == self.instances.total {
-            format!(" per instance ({before} → {})", instances(after))
-        } else {
-            String::new()
-        }
-    }
-
-    /// The rest is the difference of the rounded figures, so that they add up as they are written.
-    fn find_parts(&self, measured: MeasuredChange) -> String {
-        let place = match self.runtime_work {
-            Some(work) => format!("for {}", work.words()),
-            None if self.requests.as_ref().is_some_and(|it| it.regression().is_some()) => {
-                "in the cost of a request".to_owned()
-            }
-            None if self.function == ALL_FUNCTIONS => "in all functions alike".to_owned(),
-            None => format!("in {}", self.place()),
-        };
-        let runtime = if self.runtime_work.is_some() { "for other work of the runtime" } else { "for the runtime" };
-        let known =
-            [(measured.function, &*place), (measured.runtime, runtime), (measured.other_functions, "in other causes")];
-        let rest = rounded(measured.change) - known.iter().map(|(part, _)| rounded(*part)).sum::<f64>();
-        let all = known.into_iter().chain([(rest, "load or unexplained")]).filter(|(part, _)| rounded(*part) != 0.0);
-        Vec::from_iter(all.map(|(part, words)| format!("{} {words}", signed_percent(part)))).join(", ")
+    /// Returns the sentence that says why a cause is only a notice.
+    pub fn notice_sentence(&self) -> Option<String> {
+        self.notice_reason.as_ref().map(|reason| format!("This is a notice, because {reason}."))
     }
 
     fn resource(&self, topic: Topic) -> &str {
@@ -316,21 +268,6 @@ impl Regression {
     }
 }
 
-/// Rounds a fraction to whole percent, or to tenths below 10 %.
-fn rounded(fraction: f64) -> f64 {
-    let steps = if fraction.abs() < 0.0995 { 1000.0 } else { 100.0 };
-    (fraction * steps).round() / steps
-}
-
-fn percent(fraction: f64) -> String {
-    let decimals = usize::from(fraction < 0.0995);
-    format!("{:.decimals$} %", rounded(fraction) * 100.0)
-}
-
-fn signed_percent(fraction: f64) -> String {
-    format!("{}{}", if fraction < 0.0 { '-' } else { '+' }, percent(fraction.abs()))
-}
-
 /// Formats a mean number of further waiting threads. Less than one is given as the time that it waits in a minute.
 fn more_waiting(threads: f64) -> String {
     if threads < 1.0 {
@@ -348,7 +285,7 @@ mod tests {
     use flamestore_model::frame::RuntimeWork;
 
     use super::*;
-    use crate::regressions::{ConfiningLabel, InstanceCount, MeasuredRange, SourcePosition};
+    use crate::regressions::{ConfiningLabel, InstanceCount, MeasuredChange, SourcePosition};
 
     fn slower() -> Regression {
         Regression {
@@ -372,18 +309,6 @@ mod tests {
     }
 
     #[test]
-    fn with_another_number_of_instances_a_size_says_whose_it_is() {
-        let size = |after: f64, is_of_all_instances: bool| {
-            let ranges = Some([2.0, after].map(|instances| MeasuredRange { from_ms: 0, until_ms: 1, instances }));
-            let measured = slower().measured.map(|it| MeasuredChange { ranges, is_of_all_instances, ..it });
-            in_words(Regression { measured, ..slower() }, None).size.unwrap().text
-        };
-        assert_eq!(size(2.1, false), "9.3 % more CPU");
-        assert_eq!(size(4.0, false), "9.3 % more CPU per instance (2 → 4 instances)");
-        assert_eq!(size(4.0, true), "9.3 % more CPU in all (2 → 4 instances)");
-    }
-
-    #[test]
     fn a_sentence_has_one_size_the_cause_the_line_and_the_labels() {
         let found = Regression {
             source: Some(SourcePosition { file: "/app/store/save.go".into(), line: 50 }),
@@ -397,30 +322,6 @@ mod tests {
             "checkout needs 9.3 % more CPU since 1.8.2: main.save spends the extra time in xml.Encode, at save.go:50, \
              only in /cart, only for tenant=acme (+9.3 % in main.save; 3.20 cores more in all, and 0.500 cores for garbage collection, \
              since 2026-11-18 14:05 UTC)"
-        );
-    }
-
-    #[test]
-    fn a_finding_starts_with_the_measured_change_and_its_parts_add_up() {
-        let words = |change, function, runtime, others| {
-            let measured = Some(MeasuredChange::new(change, function, runtime, others));
-            let found = in_words(Regression { measured, ..slower() }, None);
-            [found.size.unwrap().text, found.parts.unwrap_or_default()]
-        };
-        assert_eq!(
-            words(0.864, 0.606, 0.126, 0.0),
-            ["86 % more CPU", "+61 % in main.save, +13 % for the runtime, +12 % load or unexplained"]
-        );
-        assert_eq!(
-            words(0.8, 0.15, 0.0, 0.2),
-            [
-                "80 % more CPU (+15 % from this cause)",
-                "+15 % in main.save, +20 % in other causes, +45 % load or unexplained"
-            ]
-        );
-        assert_eq!(
-            words(-0.07, 0.012, 0.0, 0.0),
-            ["7.0 % less CPU (+1.2 % from this cause)", "+1.2 % in main.save, -8.2 % load or unexplained"]
         );
     }
 

@@ -1,7 +1,7 @@
 //! Tests the findings of a detection against the counts of requests.
 //!
 //! - A finding that the requests explain is dropped, and leaves a [`TrafficRemark`].
-//! - A deploy that has no finding gets one about all requests, if these cost more at equal traffic.
+//! - A deploy that has no regression gets one about all requests, if these cost more at equal traffic.
 //! - That finding ends only with a rollback, or with counts that refute it. See [`recheck`].
 
 use flamestore_compare::Sides;
@@ -73,12 +73,13 @@ pub fn measured_scopes(found: &Finding) -> Option<Sides<HistoryScope>> {
 }
 
 /// Adds the change of the requests to a finding that stands. A verdict on all requests would ignore its cause, so it gets none.
-pub fn with_requests(found: Finding, changes: Changes<'_>) -> Finding {
-    let change = changes.describe(Circumstances::default());
+pub fn with_requests(found: Finding, changes: Changes<'_>, service: Option<Changes<'_>>) -> Finding {
+    let change = changes.within_service(changes.describe(Circumstances::default()), service);
     Finding { requests: Some(TrafficChange { all_requests: None, ..change }), ..found }
 }
 
-/// Returns whether the version of a deploy has a finding about a function. That has the whole change of an instance already.
+/// Returns whether the version of a deploy has a regression about a function. That has the whole change of an instance already.
+/// A notice does not count, so a small cause hides no growth of all requests.
 pub fn has_cause<E>(detection: &Detection<E>, deploy: &Finding) -> bool {
     detection.regressions.iter().any(|found| found.version == deploy.version && found.function != ALL_FUNCTIONS)
 }
@@ -113,7 +114,7 @@ pub fn add_finding<E>(detection: &mut Detection<E>, found: Finding, from_ms: i64
     detection.load_change.take_if(|load| found.version.as_ref() == Some(&load.version));
     detection.regressions.retain(|other| other.function != ALL_FUNCTIONS || other.version != found.version);
     if found.ended_ms.is_none_or(|ended_ms| ended_ms > from_ms) {
-        detection.regressions.push(found);
+        detection.add(found);
     }
 }
 

@@ -43,10 +43,42 @@ impl<'a> Changes<'a> {
             change: requests.ratio() - 1.0,
             change_per_instance: (has_other_instances && !is_of_runs).then(|| self.of_requests_per_instance() - 1.0),
             cost_of_each: after.is_work.then(|| self.of_cost_of_each() - 1.0),
-            knows_endpoints: before.counted_part() >= MIN_COUNTED,
+            knows_endpoints: self.knows_endpoints(),
             endpoints: self.changed_endpoints(requests.ratio(), all_requests.is_some()),
             all_requests,
             left_out_minutes: before.left_out_minutes() + after.left_out_minutes(),
+        }
+    }
+
+    /// Replaces the requests of two versions in their description by those of their whole service. A canary has fewer requests
+    /// than the version beside it, although the traffic has not changed. Without counts of the service, an instance stands for it.
+    pub fn within_service(self, change: TrafficChange, service: Option<Changes<'_>>) -> TrafficChange {
+        let of_instance = self.of_requests_per_instance();
+        let requests = match service {
+            Some(service) => service.traffic.map(Traffic::rate),
+            None => Sides { before: change.before, after: change.before * of_instance },
+        };
+        let differs_in_instance = (of_instance / requests.ratio()).ln().abs() > MAX_INSTANCE_RATIO.ln();
+        TrafficChange {
+            before: requests.before,
+            after: requests.after,
+            change: requests.ratio() - 1.0,
+            change_per_instance: differs_in_instance.then_some(of_instance - 1.0),
+            endpoints: self.changed_endpoints(requests.ratio(), change.all_requests.is_some()),
+            ..change
+        }
+    }
+
+    pub(crate) fn knows_endpoints(self) -> bool {
+        self.traffic.before.counted_part() >= MIN_COUNTED
+    }
+
+    /// Returns whether the mix has changed. If the counts do not tell it, any growth of the requests can be that of one endpoint.
+    pub(crate) fn may_have_busier_endpoint(self) -> bool {
+        if self.large_endpoints().len() > 1 {
+            !self.has_mix_at(self.of_rate())
+        } else {
+            self.of_rate() > 1.0 + SAME_TRAFFIC
         }
     }
 
@@ -204,6 +236,22 @@ mod tests {
             ["requests 0 %; cost of each +67 %", "search has the same requests; cost of each +150 %"]
         );
         assert!(named(&BASE, &[BASE[0], ("search", 10.0, 64.0)]).is_empty());
+    }
+
+    #[test]
+    fn the_requests_of_a_canary_are_those_of_its_service() {
+        let words = |canary: Traffic, service: Option<&Traffic>| {
+            let versions = Changes { traffic: Sides { before: &scaled(3.0, 3.0, 3.0), after: &canary } };
+            let service = service.map(|whole| Changes { traffic: Sides { before: whole, after: whole } });
+            versions.within_service(versions.describe(Circumstances::default()), service).lines(str::to_owned)
+        };
+        let whole = scaled(4.0, 4.0, 4.2);
+        assert_eq!(words(scaled(1.0, 1.0, 1.2), Some(&whole)), ["requests 0 %; cost of each +20 %"]);
+        assert_eq!(words(scaled(1.0, 1.0, 1.2), None), ["requests 0 %; cost of each +20 %"]);
+        assert_eq!(
+            words(scaled(1.0, 0.5, 0.6), Some(&whole)),
+            ["requests 0 % (-50 % per instance); cost of each +20 %"]
+        );
     }
 
     #[test]
