@@ -51,7 +51,7 @@ const WITHOUT_ANSWER: [(&str, &str); 21] = [
     ("max_query_parallelism", "has no effect yet, see the configuration reference"),
     ("max_recording_rule_series", "recording.rs: windows with more series are not written"),
     ("max_thread_pools", "record/shares.rs: samples get a label"),
-    ("min_regression_percent", "regressions.rs: a small cause is a notice"),
+    ("min_regression_percent", "regressions.rs: a small change is a regression"),
     ("name_services_by_workload", "crates/profiles/ingest: only the name of the service changes"),
     ("own_code", "crates/base/model: a prefix makes a library own code"),
     ("price_core_month", "flamectl/top.rs: costs are money"),

@@ -250,7 +250,7 @@ fn source_files_tell_the_own_code_if_names_do_not() {
 
 #[test]
 fn a_small_change_in_a_closure_has_its_line_although_all_lines_have_moved() {
-    let server = start(&[]);
+    let server = start(&["-regressions.min-percent=2"]);
     let past = Past::start();
     let client = server.client();
     let stacks = |first: i64, checkout: i64| {

@@ -168,7 +168,56 @@ fn the_requests_of_a_finding_are_those_of_the_minutes_of_its_size() {
     scene.version("shop", 1, 190..OLD.end, usual);
     scene.version("shop", 2, NEW, Shop { millis: [2.0, 16.0], ..usual });
     let report = scene.regressions("shop");
-    has(&report["regressions"][0]["summary"].to_string(), &["needs 20 % more CPU", "requests 0 %; cost of each +20 %"]);
+    has(
+        &report["regressions"][0]["summary"].to_string(),
+        &["needs 20 % more CPU per request", "requests 0 %; cost of each +20 %"],
+    );
+}
+
+#[test]
+fn a_cause_is_only_listed_if_it_is_small_or_other_code_saves_more_or_it_may_be_traffic() {
+    let scene = Scene::new(&[]);
+    // `searches` multiplies the requests of that endpoint. The profiles have no span names.
+    let push = |service: &str, version: u32, minutes: Range<i64>, [save, report, searches]: [f64; 3]| {
+        let name = format!("{service}{{version={version}}}");
+        let pages = Vec::from_iter((0..8).map(|n| format!("main.page{n}")));
+        let pages = Vec::from_iter(pages.iter().map(|page| [page.as_str(), "main.serve"]));
+        let mut rows = Vec::from_iter(pages.iter().map(|stack| (&stack[..], "", 7e9)));
+        rows.push((&["main.save", "main.serve"], "", save * 1e9));
+        rows.push((&["main.report", "main.serve"], "", report * 1e9));
+        rows.push((&["sort.Strings", "main.search", "main.serve"], "", searches * 5e9));
+        rows.push((&["strings.ToLower", "main.search", "main.serve"], "", searches * 5e9));
+        let counts = [(&["requests"][..], "/page", 1000.0), (&["requests"], "/search", 100.0 * searches)];
+        for minute in minutes.step_by(STEP as usize) {
+            scene.post(&name, minute, ["cpu", "nanoseconds"], &rows);
+            scene.post(&name, minute, ["requests", "count"], &counts);
+        }
+    };
+    for (service, later, size, reason) in [
+        ("small", [7.0, 30.0, 1.0], "3.0 % more CPU per request", "the causes of this change add less than 5 %"),
+        (
+            "cheaper",
+            [12.0, 12.0, 1.0],
+            "8.0 % more CPU from this cause",
+            "the whole cost has fallen by 10 % at equal load",
+        ),
+        (
+            "busier",
+            [4.0, 30.0, 3.0],
+            "20 % more CPU from this cause",
+            "the requests have changed too, and can explain it",
+        ),
+    ] {
+        push(service, 1, OLD, [4.0, 30.0, 1.0]);
+        push(service, 2, NEW, later);
+        let report = scene.regressions(service);
+        assert_eq!(report["regressions"], json!([]), "{report:#}");
+        assert_eq!(fields(&report["notices"], &["noticeReason"]), json!([[reason]]), "{report:#}");
+        assert_eq!(report["notices"][0]["size"]["text"], size);
+        let gate =
+            run(&scene.server, &["regressions", "--service", service, "--version", "2", "--from", "now-2h", "--fail"]);
+        ends_with(&gate, 0, &[&format!("This is a notice, because {reason}.")]);
+    }
 }
 
 #[test]
@@ -200,7 +249,7 @@ fn requests_that_all_cost_more_are_a_regression_only_at_equal_traffic() {
 
     ends_with(&scene.diff("dearer"), 1, &["FAIL regression>5%: requests cost 50 % more"]);
     let found = &scene.regressions("dearer")["regressions"];
-    let expected = json!([["(all functions)", "open", "dearer needs 50 % more CPU since version 2"]]);
+    let expected = json!([["(all functions)", "open", "dearer needs 50 % more CPU per request since version 2"]]);
     assert_eq!(fields(found, &["function", "state", "headline"]), expected);
     assert!((found[0]["cost"].as_f64().unwrap() - 0.6).abs() < 0.01, "{found}");
 

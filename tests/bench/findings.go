@@ -21,6 +21,18 @@ func (r findingsReport) listed() []verdictRow {
 	return slices.Concat(r.Regressions, r.LockRegressions, r.Notices)
 }
 
+// unlessAlerting marks a judgement about findings that are only listed. These are no false alarm.
+func (r findingsReport) unlessAlerting(j judgement) judgement {
+	switch {
+	case len(r.Regressions) > 0 || len(r.listed()) == 0:
+		return j
+	case j.grade == gradeFalseAlarm:
+		return judgement{gradeListed, j.answer}
+	default:
+		return judgement{j.grade, j.answer + " (no alert)"}
+	}
+}
+
 func (r findingsReport) subjects() []subjectCheck {
 	return slices.Concat(r.Services, r.LockServices, r.NoticeServices)
 }

@@ -143,6 +143,7 @@ func (t trial) judgeFindings() judgement {
 	if result.grade == gradeRight && t.isIncident() && t.Creep == nil {
 		result = t.judgeSize(rows[0], result.answer)
 	}
+	result = report.unlessAlerting(result)
 	if result.grade != gradeRight && t.printsFindings {
 		for _, row := range rows {
 			t.server.bench.say("%s", describeFinding(row, true))
@@ -286,8 +287,7 @@ func (t trial) judgeDiffGate() judgement {
 }
 
 func (t trial) judgeRolloutGate() judgement {
-	args := []string{"regressions", "--service", t.service(), "--fail", "--min-share", "2%",
-		"--from", unixText(t.origin), "--until", unixText(t.end())}
+	args := []string{"regressions", "--service", t.service(), "--fail", "--from", unixText(t.origin), "--until", unixText(t.end())}
 	if version := t.Pods[len(t.Pods)-1].Version; version != t.Pods[0].Version {
 		args = append(args, "--version", version, "--min-duration", gateDuration)
 	}

@@ -17,6 +17,8 @@ const (
 	gradeWrongDirection grade = "DIRECTION"
 	// gradeNotJudged is only for a harmless event. For an incident, it is a miss.
 	gradeNotJudged grade = "not judged"
+	// gradeListed is for a harmless event whose findings do not alert.
+	gradeListed grade = "listed"
 )
 
 type judgement struct {
@@ -57,23 +59,24 @@ func (f *fraction) add(counts bool) {
 
 func (f fraction) String() string { return fmt.Sprintf("%d of %d", f.part, f.whole) }
 
-type score struct{ right, alarms, wrongDirections fraction }
+type score struct{ right, listed, alarms, wrongDirections fraction }
 
 func (s *score) add(r trialResult) {
 	if r.isIncident {
 		s.right.add(r.count(gradeRight) == len(r.byCheck))
 	} else {
+		s.listed.add(r.count(gradeListed) > 0)
 		s.alarms.add(r.count(gradeFalseAlarm) > 0)
 	}
 	s.wrongDirections.add(r.count(gradeWrongDirection) > 0)
 }
 
 func (s score) row(name string) string {
-	return tableRow(name, s.right.String(), s.alarms.String(), s.wrongDirections.String())
+	return tableRow(name, s.right.String(), s.listed.String(), s.alarms.String(), s.wrongDirections.String())
 }
 
 func reportScore(b *bench, results []trialResult) {
-	b.say("\n%s", tableHead("score", "incidents that are right", "harmless events with an alarm", "wrong directions"))
+	b.say("\n%s", tableHead("score", "incidents that are right", "harmless events with a notice", "harmless events with an alarm", "wrong directions"))
 	for _, j := range judges {
 		var ofCheck score
 		for _, r := range results {

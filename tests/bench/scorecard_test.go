@@ -78,6 +78,19 @@ func TestADrawnVersionAddsAboutWhatTheTimersHaveMeasured(t *testing.T) {
 	}
 }
 
+func TestOnlyAFindingThatAlertsIsAFalseAlarm(t *testing.T) {
+	rows := []verdictRow{{"function": "main.f"}}
+	for want, report := range map[grade]findingsReport{
+		gradeRight:      {},
+		gradeListed:     {Notices: rows},
+		gradeFalseAlarm: {Regressions: rows, Notices: rows},
+	} {
+		if got := report.unlessAlerting(trial{}.judgeListed(report.listed())).grade; got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
 func TestTheScoreAllowsOneMissInTenAndNothingElse(t *testing.T) {
 	result := func(isIncident bool, g grade) trialResult {
 		return trialResult{isIncident: isIncident, byCheck: map[string]judgement{"findings": {grade: gradeRight}, "compare": {grade: g}}}
@@ -92,6 +105,7 @@ func TestTheScoreAllowsOneMissInTenAndNothingElse(t *testing.T) {
 		{9, result(true, gradeWrongDirection), true},
 		{9, result(false, gradeFalseAlarm), true},
 		{9, result(false, gradeNotJudged), false},
+		{9, result(false, gradeListed), false},
 	} {
 		b := &bench{out: io.Discard}
 		reportScore(b, append(slices.Repeat([]trialResult{result(true, gradeRight)}, c.right), c.other))
