@@ -255,8 +255,31 @@ fn joined(mut found: Vec<Finding>) -> Vec<Finding> {
 }
 
 /// Returns whether a later finding is the first one again. It is not if another version raises the function further, as
-/// from 10 to 20 % after a rise from 5 to 10 %.
+/// from 10 to 20 % after a rise from 5 to 10 %. Nor is a further and larger step, because the first may be too small for an alert.
 fn is_repeated_by(first: &Finding, later: &Finding) -> bool {
     let is_further = later.shares.before.share > (first.shares.before.share + first.shares.after.share) / 2.0;
-    first.identity().is_continued_by(&later.identity()) && (!is_further || first.version == later.version)
+    let is_larger_step = matches!(later.evidence, Evidence::Share { .. }) && later.change > first.change;
+    let is_new = is_further && (first.version != later.version || is_larger_step);
+    first.identity().is_continued_by(&later.identity()) && !is_new
+}
+
+#[cfg(test)]
+mod tests {
+    use flamestore_compare::Sides;
+
+    use super::*;
+    use crate::ShareEstimate;
+
+    #[test]
+    fn a_small_step_does_not_hide_a_larger_one_of_its_function() {
+        let step = |hour: i64, before: f64, after: f64| Finding {
+            since_ms: hour * HOUR_MS,
+            shares: Sides { before, after }.map(|share| ShareEstimate { share, error: 0.0 }),
+            change: (after - before) / (1.0 - after),
+            ..Finding::default()
+        };
+        let large = step(5, 0.08, 0.3);
+        assert_eq!(joined(vec![step(1, 0.05, 0.08), large.clone()]), std::slice::from_ref(&large));
+        assert_eq!(joined(vec![large.clone(), step(9, 0.3, 0.32)]), [large]);
+    }
 }
