@@ -506,7 +506,7 @@ paths:
           application/json:
             schema:
               type: object
-              description: Selects the findings with all given values. It needs `id` or `service`. Without `function` and `profileType`, it also selects the other causes of their incidents.
+              description: Selects the findings with all given values. It needs `id` or `service`. Without `function`, `profileType` and `version`, it also selects the other causes of their incidents.
               properties:
                 id: { type: string }
                 service: { type: string }

@@ -68,7 +68,7 @@ impl Choice for AcceptRequest {
     }
 
     fn takes_incidents(&self) -> bool {
-        self.function.is_none() && self.profile_type.is_none()
+        self.function.is_none() && self.profile_type.is_none() && self.version.is_none()
     }
 }
 

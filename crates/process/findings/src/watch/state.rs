@@ -217,7 +217,10 @@ impl Tracked {
     /// Returns whether another finding can be this one with a different function or version.
     fn resembles(&self, other: &Regression) -> bool {
         let own = &self.regression;
-        own.state != RegressionState::Resolved && own.may_be(other)
+        let has_former_name = self.former_functions.contains(&other.function)
+            && own.profile_type == other.profile_type
+            && own.is_of_same_incident(other);
+        own.state != RegressionState::Resolved && (own.may_be(other) || has_former_name)
     }
 
     /// Times from a clock that was ahead would delay the expiry, and keep a closed finding firing.

@@ -1,7 +1,9 @@
 //! Joins findings into incidents. An incident has one alert, and is accepted as a whole.
 //!
 //! Each finding is one cause in one measure. The findings of one program are one incident if they began together, unless
-//! different versions brought them. A leak also belongs to the deploy of its version, however late it began.
+//! different versions brought them. A leak also belongs to the deploy of its version, however late it began. The start and
+//! the version of an allocation site are those of the first process that shows it, so leaks of one measure are also one
+//! incident if they overlap in time.
 //!
 //! ```text
 //! 10:00  version 2  CPU time  main.save    ┐
@@ -47,13 +49,26 @@ impl FindingAcceptance {
 
 impl Regression {
     pub fn is_of_same_incident(&self, other: &Regression) -> bool {
+        self.has_program_of(other) && (self.has_origin_of(other) || self.leaks_beside(other))
+    }
+
+    fn leaks_beside(&self, other: &Regression) -> bool {
+        let lasts_into = |a: &Regression, b: &Regression| a.ended_ms.is_none_or(|ended_ms| ended_ms > b.since_ms);
+        self.kind == RegressionKind::Growth
+            && other.kind == RegressionKind::Growth
+            && self.profile_type == other.profile_type
+            && lasts_into(self, other)
+            && lasts_into(other, self)
+    }
+
+    /// Returns whether one deploy or one moment has brought both findings.
+    pub fn has_origin_of(&self, other: &Regression) -> bool {
         let starts_together = self.since_ms.abs_diff(other.since_ms) <= SAME_START_MS;
         let has_leak = self.kind == RegressionKind::Growth || other.kind == RegressionKind::Growth;
-        self.has_program_of(other)
-            && match (&self.version, &other.version) {
-                (Some(own), Some(others)) => own == others && (starts_together || has_leak),
-                _ => starts_together,
-            }
+        match (&self.version, &other.version) {
+            (Some(own), Some(others)) => own == others && (starts_together || has_leak),
+            _ => starts_together,
+        }
     }
 
     /// Orders the findings that alert by default first, then locks, then notices, each by cost.

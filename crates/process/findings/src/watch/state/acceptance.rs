@@ -162,13 +162,14 @@ fn choose(all: &[Tracked], choice: &impl Choice, named_ids: &[&str]) -> Vec<Trac
     all.iter().filter(|one| is_named(one) || is_taken_along(one)).cloned().collect()
 }
 
-/// Returns whether a finding is a further allocation site of an accepted leak.
+/// Returns whether a finding is a further allocation site of an accepted leak. A leak of another time or version is not.
 pub(super) fn is_part_of_accepted_leak(finding: &Regression, accepted: &Regression) -> bool {
     let growths = finding.growth_per_hour.zip(accepted.growth_per_hour);
     growths.is_some_and(|(own, of_accepted)| own <= of_accepted)
         && accepted.state == RegressionState::Accepted
         && finding.profile_type == accepted.profile_type
-        && finding.is_of_same_incident(accepted)
+        && finding.has_program_of(accepted)
+        && finding.has_origin_of(accepted)
 }
 
 /// Adds the terms to the findings of a search that stored acceptances cover. An open one becomes accepted.

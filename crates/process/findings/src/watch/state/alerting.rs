@@ -101,6 +101,10 @@ fn as_one(causes: &[&Tracked]) -> Option<Tracked> {
     };
     let mut regression = leader.regression.clone();
     regression.summary = leader.regression.summary_with(&findings[1..]);
+    // The profiles of another measure can have other labels.
+    if let Some(named) = causes.iter().find(|one| one.regression.profile_type == profile_type) {
+        regression.alert_labels.clone_from(&named.regression.alert_labels);
+    }
     regression.cost = sum(|one| one.cost);
     regression.before.share = sum(|one| one.before.share);
     regression.after.share = sum(|one| one.after.share);

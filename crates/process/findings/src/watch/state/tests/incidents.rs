@@ -63,7 +63,10 @@ fn firing(findings: &Findings) -> Vec<String> {
 fn a_leak_with_several_sites_has_one_alert_until_its_last_site_ends() {
     let mut findings = Findings::default();
     find(&mut findings, &[leak("counts", 50.0)], 90);
-    find(&mut findings, &[leak("counts", 50.0), leak("histogram", 150.0)], 95);
+    let mut of_later_process = leak("histogram", 150.0);
+    of_later_process.regression.version = None;
+    of_later_process.regression.since_ms += 32 * MINUTE;
+    find(&mut findings, &[leak("counts", 50.0), of_later_process], 95);
     assert_eq!(firing(&findings), ["heap counts"]);
     let alert = findings.alerting(AlsoAlerting::default())[0].clone();
     assert_eq!((alert.opened_at_ms, alert.regression.cost), (90 * MINUTE, 200.0 * MIB));
@@ -145,14 +148,19 @@ fn accepting_a_notice_leaves_the_regression_of_its_incident_open() {
 }
 
 #[test]
-fn an_accepted_leak_covers_smaller_sites_only() {
+fn an_accepted_leak_covers_only_smaller_sites_of_its_version() {
     let mut findings = Findings::default();
     find(&mut findings, &[leak("histogram", 150.0)], 90);
     findings.accept(&ById("histogram@2"), &[], &by_alice(), 92 * MINUTE).unwrap();
     find(&mut findings, &[leak("histogram", 150.0), leak("counts", 50.0)], 95);
     assert_eq!(shown(&findings), ["histogram@2 Accepted 90", "counts@2 Accepted 95"]);
-    find(&mut findings, &[leak("histogram", 150.0), leak("counts", 50.0), leak("sessions", 400.0)], 100);
-    assert_eq!(firing(&findings), ["heap sessions"]);
+    let mut of_next_version = leak("sessions", 50.0);
+    of_next_version.regression.version = Some("3".into());
+    for new in [leak("sessions", 400.0), of_next_version] {
+        let mut findings = findings.clone();
+        find(&mut findings, &[leak("histogram", 150.0), leak("counts", 50.0), new], 100);
+        assert_eq!(firing(&findings), ["heap sessions"]);
+    }
 }
 
 #[test]
