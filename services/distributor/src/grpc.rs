@@ -7,7 +7,7 @@ use flamestore_formats::{Arrival, Identity, RawProfile};
 use flamestore_ingest::too_large;
 use flamestore_model::{Fault, FaultId, TenantId};
 use flamestore_proto::push::v1::PushRequest;
-use flamestore_rpc::{Tenants, request_budget, to_status};
+use flamestore_rpc::{request_budget, to_status};
 use futures::future::BoxFuture;
 use tonic::{Request, Response, Status};
 
@@ -39,7 +39,8 @@ impl RawMethod for PusherMethod {
 
 impl PusherMethod {
     async fn push(&self, request: Request<Bytes>) -> Result<Response<Bytes>, Status> {
-        let tenant = Tenants::of_request(&request)?.single().cloned().map_err(to_status)?;
+        let tenant = self.0.namespaces.tenant_of_request(request.metadata().as_ref(), request.extensions());
+        let tenant = tenant.map_err(to_status)?;
         let request_budget = request_budget(request.extensions());
         let key = IdempotencyKey::of(request.metadata().as_ref());
         let destination = self.0.namespaces.destination(&tenant, request.metadata().as_ref(), request.extensions());

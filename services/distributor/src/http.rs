@@ -11,7 +11,7 @@ use flamestore_formats::{DecodeLimits, IngestParams, Ingested};
 use flamestore_ingest::{MAX_INFLATED_BYTES, decode_limits, too_large};
 use flamestore_limits::Limits;
 use flamestore_model::{Fault, FaultId, Kind};
-use flamestore_rpc::{Access, HttpRoutes, Tenants, plain_response, read_raw_body, request_budget};
+use flamestore_rpc::{Access, HttpRoutes, plain_response, read_raw_body, request_budget};
 use http::HeaderMap;
 use http::header::{AsHeaderName, CONTENT_ENCODING, CONTENT_TYPE};
 
@@ -63,7 +63,7 @@ async fn push(
     labels_in: fn(&[u8]) -> Option<undecoded::Labels>,
     decode: impl Fn(&IngestRequest<'_>) -> Result<Ingested, Fault> + Send + Sync + 'static,
 ) -> Result<PushReceipt, Fault> {
-    let tenant = Tenants::of(request.extensions())?.single()?.clone();
+    let tenant = distributor.namespaces.tenant_of_request(request.headers(), request.extensions())?;
     let destination = distributor.namespaces.destination(&tenant, request.headers(), request.extensions())?;
     let limits = distributor.overrides().of(&tenant);
     let pairs = form_urlencoded::parse(request.uri().query().unwrap_or("").as_bytes());

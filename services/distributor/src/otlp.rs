@@ -58,7 +58,7 @@ pub(crate) async fn export(
         profiles.extend(export.ingested.profiles);
     }
     drop(messages);
-    for Rejection { labels, fault, profiles } in &rejections {
+    for Rejection { labels, fault, profiles } in rejections.iter().filter(|it| destination.is_wanted(&it.labels)) {
         let refusal = Refusal::new(destination.tenant_of(labels), service_of(labels), Cause::Refused(fault));
         distributor.refusals.add_undecoded(Refusal { profiles: *profiles, ..refusal }, 0);
     }

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use flamestore_rpc::{Tenants, request_budget, to_status};
+use flamestore_rpc::{request_budget, to_status};
 use futures::future::BoxFuture;
 use prost::Message;
 use tonic::{Request, Response, Status};
@@ -32,7 +32,8 @@ impl RawMethod for OtlpProfilesMethod {
 
     fn handle(self, request: Request<Bytes>) -> BoxFuture<'static, Result<Response<Bytes>, Status>> {
         Box::pin(async move {
-            let tenant = Tenants::of_request(&request)?.single().cloned().map_err(to_status)?;
+            let tenant = self.0.namespaces.tenant_of_request(request.metadata().as_ref(), request.extensions());
+            let tenant = tenant.map_err(to_status)?;
             let request_budget = request_budget(request.extensions());
             let declared = otlp::declared(request.metadata().as_ref()).map_err(to_status)?;
             let key = IdempotencyKey::of(request.metadata().as_ref());

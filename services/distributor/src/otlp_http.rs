@@ -12,7 +12,7 @@ use flamestore_memory::RequestBudget;
 use flamestore_model::{Fault, FaultId, Kind};
 use flamestore_rpc::errors::{error_mapping, forward_metadata, with_fault};
 use flamestore_rpc::json::{MessageIndex, Schema, Unknown};
-use flamestore_rpc::{Access, HttpRoutes, Tenants, plain_response, read_body, request_budget, to_status};
+use flamestore_rpc::{Access, HttpRoutes, plain_response, read_body, request_budget, to_status};
 use http::header::{CONTENT_TYPE, HeaderValue};
 use http::{HeaderMap, StatusCode};
 use prost::Message;
@@ -122,7 +122,7 @@ async fn export(State(handler): State<Arc<Handler>>, request: Request) -> Respon
 
 impl Handler {
     async fn push(self: &Arc<Self>, encoding: Encoding, request: Request) -> Result<PushReceipt, Fault> {
-        let tenant = Tenants::of(request.extensions())?.single()?.clone();
+        let tenant = self.distributor.namespaces.tenant_of_request(request.headers(), request.extensions())?;
         let destination = self.distributor.namespaces.destination(&tenant, request.headers(), request.extensions())?;
         let max = self.distributor.overrides().of(&tenant).body_limit_bytes().unwrap_or(MAX_INFLATED_BYTES);
         let (parts, body) = request.into_parts();

@@ -52,7 +52,8 @@ impl Distributor {
         let ring = IngesterRing::new(parts.cluster.clone(), parts.peers.clone());
         let refusals = Arc::new(Refusals::new(&parts));
         let own_clock = OwnClock::new(&parts);
-        Distributor { parts, own_clock, gates, refusals, ring, namespaces: NamespaceTenants::default() }
+        let namespaces = NamespaceTenants::unconfigured(parts.overrides.clone());
+        Distributor { parts, own_clock, gates, refusals, ring, namespaces }
     }
 
     pub(crate) fn with_namespaces(self, namespaces: NamespaceTenants) -> Self {
@@ -147,7 +148,7 @@ impl Distributor {
         Ok(receipt)
     }
 
-    /// Stores the profiles of each tenant, even if another one is at its limit.
+    /// Stores the profiles of each tenant, even if another one is at its limit, or the credential lacks it.
     async fn push_by_tenant(
         &self,
         destination: &Destination<'_>,
@@ -155,12 +156,22 @@ impl Distributor {
         request_budget: &RequestBudget,
     ) -> (PushReceipt, Faults) {
         let sender = Sender::Client(&destination.trace);
+        let mut uploads = Vec::from_iter(uploads);
+        uploads.retain(|profile| destination.is_wanted(&profile.labels));
         if !destination.is_by_namespace() {
             return self.push_each(destination.tenant, uploads, sender, request_budget).await;
         }
         let mut receipt = PushReceipt::default();
         let mut faults = Faults::default();
         for (tenant, uploads) in destination.split(uploads) {
+            if let Err(fault) = destination.check(&tenant) {
+                for profile in &uploads {
+                    let refusal = Refusal::new(destination.tenant, service_of(&profile.labels), Cause::Refused(&fault));
+                    self.refusals.add_undecoded(refusal, profile.pprof.len());
+                    faults.add(fault.again());
+                }
+                continue;
+            }
             let (stored, failed) = self.push_each(&tenant, uploads, sender, request_budget).await;
             // Otherwise two tenants could refuse the repetitions of one request in turns, without end.
             self.gates.rate.refund(&tenant, stored.duplicate_bytes);

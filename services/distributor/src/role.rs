@@ -50,7 +50,8 @@ impl DistributorRole {
         let config = &context.config;
         let small_tenant_bytes = if config.multitenancy_enabled { config.distributor.small_tenant_bytes } else { 0 };
         let distributor = Distributor::new(parts).with_small_tenants(small_tenant_bytes);
-        let distributor = Arc::new(distributor.with_namespaces(NamespaceTenants::new(config)?));
+        let namespaces = NamespaceTenants::new(config, context.overrides.clone())?;
+        let distributor = Arc::new(distributor.with_namespaces(namespaces));
         let scrapers = Scrapers::new(context.clone(), distributor.clone())?;
         context.peers.local.distributor.set(scrapers.clone());
         context.peers.local.rates.set(distributor.gates.rate.clone());

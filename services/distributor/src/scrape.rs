@@ -8,6 +8,7 @@ mod running;
 mod shared;
 mod sharing;
 mod status;
+mod tenants;
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -84,7 +85,7 @@ impl Scrapers {
         if let Some(tenant) = &config.discovery.tenant {
             usable(tenant.clone(), "discovery.tenant".into())?;
         }
-        let mut shared = SharedTargets::new(&context, distributor.namespaces.clone());
+        let mut shared = SharedTargets::new(&context, distributor.namespaces.fallback.clone());
         let mut processes = Vec::new();
         for mut target in targets {
             target.tenant = usable(target.tenant, format!("the tenant of {:?}", target.service))?;
@@ -186,7 +187,7 @@ impl Scrapers {
 
     /// Returns each target with a key.
     fn statuses(&self) -> Vec<(u64, TargetName, Status)> {
-        let mut all: Vec<_> = self.running.lock().statuses().map(|(key, name, it)| (key, name.clone(), it)).collect();
+        let mut all: Vec<_> = self.running.lock().statuses().collect();
         all.extend(
             (0..).zip(self.recorders()).map(|(key, recorder)| (key, name_of(recorder.target()), recorder.status())),
         );
@@ -232,7 +233,7 @@ impl DistributorHandler for Scrapers {
         let me = self.context.me().id;
         TargetsReport {
             targets: self.statuses().into_iter().map(|(_, name, status)| name.row(&me, status)).collect(),
-            ignored: self.ignored.clone(),
+            ignored: self.ignored.iter().cloned().chain(self.pusher.tenants.warning()).collect(),
             problems: self.discovery_problems(),
             partial: false,
             refused: self.context.refused_peers(),

@@ -425,7 +425,7 @@ fn the_reference_names_every_key() {
 fn a_bad_runtime_file_leaves_the_last_good_overrides_in_force() {
     let overrides = Arc::new(Overrides::new(Limits { max_label_name_length: 7, ..Limits::default() }));
     let tenant = TenantId::parse("team-a").unwrap();
-    let mut files = RuntimeFiles::new(Arc::clone(&overrides));
+    let mut files = RuntimeFiles::new(Arc::clone(&overrides), true);
     let mut apply = |second: &str| {
         let first = "overrides:\n  team-a: {ingestion_rate_mb: 9, reject_older_than: 2h}\n";
         files.apply(&[("a.yaml".into(), first.into()), ("b.yaml".into(), second.into())])
@@ -455,9 +455,9 @@ fn a_bad_runtime_file_leaves_the_last_good_overrides_in_force() {
     }
     apply("overrides:\n").unwrap();
     assert_eq!(overrides.of(&tenant).ingestion_rate_mb, 9.0);
-    let page = runtime::to_page(&overrides, true);
+    let page = runtime::to_page(&overrides, true, |_| true);
     assert!(page.contains("ingestion_rate_mb: 9") && !page.contains("max_query_length"), "{page}");
-    assert!(runtime::to_page(&overrides, false).contains("max_query_length"));
+    assert!(runtime::to_page(&overrides, false, |_| true).contains("max_query_length"));
 }
 
 #[test]

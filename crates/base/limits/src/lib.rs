@@ -5,6 +5,7 @@
 pub mod finding_labels;
 pub mod human_duration;
 pub mod limit_value;
+pub mod namespace_map;
 pub mod nearest;
 pub mod overrides;
 pub mod quota;
@@ -19,6 +20,7 @@ pub mod usage_groups;
 
 pub use human_duration::HumanDuration;
 pub use limit_value::LimitKind;
+pub use namespace_map::{NamespaceMap, NamespaceSet};
 pub use overrides::Overrides;
 pub use quota::QuotaGate;
 pub use rate::RateLimiter;

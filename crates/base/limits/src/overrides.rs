@@ -1,11 +1,12 @@
-//! The limits of each tenant: a snapshot that a reload swaps and every request reads.
+//! The limits of each tenant and the tenants of namespaces: snapshots that a reload swaps and every request reads.
 
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use arc_swap::ArcSwap;
+use arc_swap::{ArcSwap, ArcSwapOption};
 use flamestore_model::TenantId;
 
+use crate::namespace_map::NamespaceMap;
 use crate::table::Limits;
 
 type Table = HashMap<TenantId, Arc<Limits>, foldhash::fast::RandomState>;
@@ -15,12 +16,13 @@ type Table = HashMap<TenantId, Arc<Limits>, foldhash::fast::RandomState>;
 pub struct Overrides {
     defaults: Arc<Limits>,
     tenants: ArcSwap<Table>,
+    namespaces: ArcSwapOption<NamespaceMap>,
 }
 
 impl Overrides {
     /// All tenants have `defaults` until the first [`Overrides::replace`].
     pub fn new(defaults: Limits) -> Self {
-        Overrides { defaults: Arc::new(defaults), tenants: ArcSwap::default() }
+        Overrides { defaults: Arc::new(defaults), tenants: ArcSwap::default(), namespaces: ArcSwapOption::empty() }
     }
 
     /// The current limits of a tenant.
@@ -38,6 +40,15 @@ impl Overrides {
     pub fn replace(&self, tenants: impl IntoIterator<Item = (TenantId, Limits)>) {
         let table: Table = tenants.into_iter().map(|(t, l)| (t, Arc::new(l))).collect();
         self.tenants.store(Arc::new(table));
+    }
+
+    /// The mapping of the runtime files. `None` if they have none, so that the configured one applies.
+    pub fn namespaces(&self) -> Option<Arc<NamespaceMap>> {
+        self.namespaces.load_full()
+    }
+
+    pub fn replace_namespaces(&self, namespaces: Option<NamespaceMap>) {
+        self.namespaces.store(namespaces.map(Arc::new));
     }
 
     /// Tenants with overrides, by name.

@@ -240,7 +240,9 @@ pub fn relabel<'a>(rules: impl IntoIterator<Item = &'a RelabelRule>, labels: &mu
     rules.into_iter().all(|rule| rule.apply(labels))
 }
 
-/// The rules every tenant starts with: they give the profiles of godeltaprof the names their whole forms have.
+/// The rules every tenant starts with. They give the profiles of godeltaprof the names their whole forms have. They also remove the
+/// ids from the samples of the chart's eBPF profiler, which would make a series of each pair of thread and core: no processor of its
+/// Collector can change a sample.
 pub fn default_rules() -> &'static [RelabelRule] {
     static RULES: LazyLock<Vec<RelabelRule>> = LazyLock::new(|| {
         let rule = |source: &str, regex: &str, target: &str, replacement: &str| {
@@ -256,6 +258,11 @@ pub fn default_rules() -> &'static [RelabelRule] {
             rule("__name__", "godeltaprof_.+", "__name_replaced__", "$0"),
             rule("__name_replaced__", "godeltaprof_.+", "__delta__", "false"),
             rule("__name_replaced__", "godeltaprof_(.+)", "__name__", "$1"),
+            // The names have underscores if the tenant's labels are sanitised.
+            rule("job", "flamestore-ebpf", "thread.id", ""),
+            rule("job", "flamestore-ebpf", "thread_id", ""),
+            rule("job", "flamestore-ebpf", "cpu.logical_number", ""),
+            rule("job", "flamestore-ebpf", "cpu_logical_number", ""),
         ]
         .into_iter()
         .flatten()
@@ -366,5 +373,15 @@ mod tests {
         let mut plain = Labels::from_pairs([("__name__", "memory")]).to_builder();
         assert!(relabel(default_rules(), &mut plain));
         assert_eq!(plain.build().to_string(), r#"{__name__="memory"}"#);
+    }
+
+    #[test]
+    fn only_the_profiler_of_the_chart_loses_the_ids_of_threads_and_cores() {
+        for (job, kept) in [("flamestore-ebpf", 2), ("other", 4)] {
+            let pairs = [("job", job), ("thread.id", "7"), ("thread.name", "main"), ("cpu_logical_number", "3")];
+            let mut labels = Labels::from_pairs(pairs).to_builder();
+            assert!(relabel(default_rules(), &mut labels));
+            assert_eq!(labels.iter().count(), kept, "{job}");
+        }
     }
 }

@@ -139,10 +139,8 @@ async fn runtime_config(State(pages): State<Arc<Pages>>, requester: Requester, R
         ))
         .into_response();
     }
-    let visible = Overrides::new((**pages.overrides.defaults()).clone());
-    let own = pages.overrides.tenants().into_iter().filter(|(tenant, _)| requester.has_tenant(tenant));
-    visible.replace(own.map(|(tenant, limits)| (tenant, (*limits).clone())));
-    yaml(runtime::to_page(&visible, query.as_deref() == Some("mode=diff")))
+    let only_differing = query.as_deref() == Some("mode=diff");
+    yaml(runtime::to_page(&pages.overrides, only_differing, |tenant| requester.has_tenant(tenant)))
 }
 
 /// Returns the current limits of the tenant.

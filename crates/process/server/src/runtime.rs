@@ -52,7 +52,8 @@ pub(crate) async fn load(context: &Arc<Context>) -> Result<Watched, Fault> {
     for (name, value) in context.overrides.defaults().numbers() {
         metrics.defaults.with([name]).set(value);
     }
-    let (is_valid, files) = (metrics.last_reload_successful.clone(), RuntimeFiles::new(context.overrides.clone()));
+    let is_valid = metrics.last_reload_successful.clone();
+    let files = RuntimeFiles::new(context.overrides.clone(), context.config.multitenancy_enabled);
     let runtime = Arc::new(Runtime { context: context.clone(), metrics, sources, files: Mutex::new(files) });
     runtime.clone().reload().await?;
     Ok(Watched::new("runtime_config", runtime, is_valid))

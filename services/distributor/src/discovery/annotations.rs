@@ -94,7 +94,8 @@ pub(super) fn targets(pod: &Pod, config: &DiscoverySection) -> Vec<PodTarget> {
     let mut by_port: BTreeMap<Option<u16>, Group<'_>> = BTreeMap::new();
     for profile_type in PROFILE_TYPES.iter().filter(|it| config.profile_types.iter().any(|word| word == it.word)) {
         let annotation = |key: &str| pod.annotation(&format!("{PREFIX}{}.{key}", profile_type.word));
-        if annotation("scrape") != Some("true") {
+        let is_skipped = profile_type.word == "cpu" && config.skip_cpu_in.contains(&pod.metadata.namespace);
+        if is_skipped || annotation("scrape") != Some("true") {
             continue;
         }
         let main = container_named(pod, annotation("container")).unwrap_or(main);
@@ -112,7 +113,7 @@ pub(super) fn targets(pod: &Pod, config: &DiscoverySection) -> Vec<PodTarget> {
     let target = |(port, Group { container, endpoints, mistakes }): (Option<u16>, Group<'_>)| {
         let address = port.map_or_else(|| ip.to_string(), |port| SocketAddr::new(ip, port).to_string());
         let service = service_name(pod, container);
-        let labels = labels(pod, container, &service, &address);
+        let labels = labels(pod, container, &service, &address, &config.labels);
         let status = pod.status_of(&container.name);
         PodTarget {
             namespace: pod.metadata.namespace.clone(),
@@ -199,8 +200,14 @@ fn service_name(pod: &Pod, container: &ContainerSpec) -> String {
     name.map_or_else(|| format!("{}/{}", pod.metadata.namespace, container.name), str::to_owned)
 }
 
-/// The labels of the pod cannot replace those that discovery sets, except for the workload.
-fn labels(pod: &Pod, container: &ContainerSpec, service: &str, address: &str) -> Vec<(String, String)> {
+/// The labels of the pod cannot replace the configured ones, or those that discovery sets, except for the workload.
+fn labels(
+    pod: &Pod,
+    container: &ContainerSpec,
+    service: &str,
+    address: &str,
+    configured: &BTreeMap<String, String>,
+) -> Vec<(String, String)> {
     let of_pod = pod.metadata.labels.iter().take(MAX_POD_LABELS);
     let mut labels: BTreeMap<String, &str> = of_pod.map(|(name, value)| (with_underscores(name), &**value)).collect();
     labels.remove("job");
@@ -223,6 +230,7 @@ fn labels(pod: &Pod, container: &ContainerSpec, service: &str, address: &str) ->
         (TAG_LABEL, image_tag(&container.image).or(digest).unwrap_or("latest")),
     ];
     labels.extend(source.chain(own).map(|(name, value)| (name.to_owned(), value)));
+    labels.extend(configured.iter().map(|(name, value)| (name.clone(), value.as_str())));
     let short = labels.into_iter().filter(|(_, value)| value.len() <= MAX_TEXT_BYTES);
     short.map(|(name, value)| (name, value.to_owned())).collect()
 }
@@ -235,11 +243,16 @@ fn image_tag(image: &str) -> Option<&str> {
 
 #[cfg(test)]
 mod tests {
+    use flamestore_limits::NamespaceSet;
     use serde_json::{Value, json};
 
     use super::*;
 
     fn targets_of(annotations: &[(&str, &str)], labels: Value) -> Vec<PodTarget> {
+        targets_without_cpu_in("other", annotations, labels)
+    }
+
+    fn targets_without_cpu_in(skipped: &str, annotations: &[(&str, &str)], labels: Value) -> Vec<PodTarget> {
         let annotations = BTreeMap::from_iter(annotations.iter().map(|(key, value)| (format!("{PREFIX}{key}"), value)));
         let pod = json!({
             "metadata": {"name": "cart-1", "namespace": "shop", "annotations": annotations, "labels": labels},
@@ -259,8 +272,10 @@ mod tests {
             service_account_dir: Default::default(),
             tenant: None,
             tenants: Default::default(),
+            labels: [("cluster".to_owned(), "eu-1".to_owned())].into(),
             interval: Duration::from_secs(15),
             profile_types: ["cpu", "memory", "goroutine"].map(String::from).into(),
+            skip_cpu_in: NamespaceSet::parse(vec![skipped.to_owned()]).unwrap(),
             max_targets: 0,
         };
         targets(&serde_json::from_value(pod).unwrap(), &config)
@@ -268,6 +283,13 @@ mod tests {
 
     fn labels_of(target: &PodTarget) -> String {
         Vec::from_iter(target.scrape.labels.iter().map(|(name, value)| format!("{name}={value}"))).join(" ")
+    }
+
+    #[test]
+    fn a_namespace_of_the_ebpf_profiler_loses_only_its_cpu_profiles() {
+        let annotations = [("cpu.scrape", "true"), ("memory.scrape", "true")];
+        let endpoints = |skipped| targets_without_cpu_in(skipped, &annotations, json!({}))[0].scrape.endpoints.len();
+        assert_eq!(["sh*", "bank"].map(endpoints), [1, 2]);
     }
 
     #[test]
@@ -281,12 +303,13 @@ mod tests {
             ("memory.scrape", "true"),
             ("mutex.scrape", "true"),
         ];
-        let found = targets_of(&annotations, json!({"app.kubernetes.io/name": "cart", "pod": "other", "job": "x"}));
+        let of_pod = json!({"app.kubernetes.io/name": "cart", "pod": "other", "job": "x", "cluster": "us-1"});
+        let found = targets_of(&annotations, of_pod);
         let [cart, proxy] = &found[..] else { panic!("{found:?}") };
         assert_eq!(
             labels_of(cart),
-            "app_kubernetes_io_name=cart container=cart image_tag=1.10 instance=[fd00::7]:6060 namespace=shop pod=cart-1 \
-             service_name=shop/cart"
+            "app_kubernetes_io_name=cart cluster=eu-1 container=cart image_tag=1.10 instance=[fd00::7]:6060 namespace=shop \
+             pod=cart-1 service_name=shop/cart"
         );
         let [cpu, goroutine] = &cart.scrape.endpoints[..] else { panic!("{cart:?}") };
         assert_eq!(cpu.url, "http://[fd00::7]:6060/debug/pprof/profile");

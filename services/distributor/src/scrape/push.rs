@@ -12,6 +12,7 @@ use tokio::runtime::Handle;
 use tokio_util::task::TaskTracker;
 
 use super::backlog::Backlog;
+use super::tenants::ScrapeTenants;
 use crate::refusals::{self, Cause, service_of};
 use crate::{Distributor, content_id};
 
@@ -23,6 +24,7 @@ pub(super) struct Pusher {
     context: Arc<Context>,
     pub(super) distributor: Arc<Distributor>,
     backlog: Arc<Backlog>,
+    pub(super) tenants: Arc<ScrapeTenants>,
     /// The pushes of scraped profiles.
     pub(super) tasks: TaskTracker,
 }
@@ -31,13 +33,19 @@ impl Pusher {
     pub(super) fn new(context: Arc<Context>, distributor: Arc<Distributor>) -> Self {
         let process = &context.memory.budget;
         let memory = process.part("scrapes", process.whole_bytes() / BACKLOG_SHARE);
-        let backlog = Arc::new(Backlog::new(memory, &distributor.namespaces));
-        Pusher { context, distributor, backlog, tasks: TaskTracker::new() }
+        let backlog = Arc::new(Backlog::new(memory));
+        let tenants = Arc::new(ScrapeTenants::new(distributor.namespaces.clone(), context.clock.clone()));
+        Pusher { context, distributor, backlog, tenants, tasks: TaskTracker::new() }
     }
 
     /// Pushes in the background, until the profile is stored or refused for good.
     pub(super) fn submit(&self, tenant: TenantId, board: Arc<Board>, profile: Recorded) {
-        let Some(held) = self.backlog.reserve(&tenant, profile.bytes()) else {
+        let held = if self.distributor.namespaces.mapping().is_empty() {
+            self.backlog.reserve(profile.bytes())
+        } else {
+            self.backlog.reserve_share(&tenant, profile.bytes())
+        };
+        let Some(held) = held else {
             let message = "too many profiles wait for the ingesters or for the rate limit";
             self.report_lost(&tenant, service_of(&profile.labels), &Fault::of(FaultId::Overloaded, message));
             board.report_push(Some(&Refusal { message: message.into(), is_temporary: false }));

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use flamestore_model::TenantId;
 use flamestore_record::{Board, Problem, Reason, Recorded, ScrapeParts, ScrapeTarget, Scraper, Status};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
@@ -18,6 +17,7 @@ const START_DISTANCE: Duration = Duration::from_millis(5);
 /// A URL, or a port of a pod, that this distributor is to scrape.
 #[derive(Clone)]
 pub(super) struct Assignment {
+    /// For a pod, its tenant is the fallback. `ScrapeTenants` applies the mapping.
     pub(super) name: TargetName,
     pub(super) scrape: Arc<ScrapeTarget>,
     /// The reasons why annotations give no endpoint.
@@ -50,11 +50,12 @@ impl RunningScrapers {
         self.entries.contains_key(&key)
     }
 
-    pub(super) fn statuses(&self) -> impl Iterator<Item = (u64, &TargetName, Status)> {
+    pub(super) fn statuses(&self) -> impl Iterator<Item = (u64, TargetName, Status)> {
         self.entries.iter().map(|(key, Entry { assignment, scraper, .. })| {
             let mut status = scraper.board.status();
             status.problems.extend(assignment.mistakes.iter().map(|why| Problem::new(Reason::Annotation, why)));
-            (*key, &assignment.name, status)
+            let tenant = self.pusher.tenants.of_target(assignment);
+            (*key, TargetName { tenant, ..assignment.name.clone() }, status)
         })
     }
 
@@ -93,11 +94,12 @@ impl RunningScrapers {
         let name = &assignment.name;
         let board = Arc::new(Board::new(name.logger()));
         let parts = if name.pod.is_some() { &self.pod_parts } else { &self.url_parts };
-        let submit = self.submitter(name.tenant.clone(), board.clone());
+        let submit = self.submitter(assignment.clone(), board.clone());
         let mut scraper = Scraper::new(assignment.scrape.clone(), parts, board, submit);
         let pusher = self.pusher.clone();
-        let target = name.clone();
-        scraper.refused = Box::new(move |fault| pusher.report_lost(&target.tenant, &target.service, &fault));
+        let target = assignment.clone();
+        scraper.refused =
+            Box::new(move |fault| pusher.report_lost(&pusher.tenants.of_target(&target), &target.name.service, &fault));
         scraper.phase = Duration::from_millis(key % assignment.scrape.interval.as_millis() as u64);
         scraper.started_nanos = assignment.started_nanos;
         scraper.run_id = assignment.container_id.clone().into();
@@ -107,9 +109,12 @@ impl RunningScrapers {
         Entry { assignment, scraper, stop }
     }
 
-    fn submitter(&self, tenant: TenantId, board: Arc<Board>) -> Box<dyn Fn(Recorded) + Send + Sync> {
+    fn submitter(&self, target: Assignment, board: Arc<Board>) -> Box<dyn Fn(Recorded) + Send + Sync> {
         let pusher = self.pusher.clone();
-        Box::new(move |profile| pusher.submit(tenant.clone(), board.clone(), profile))
+        Box::new(move |profile: Recorded| {
+            let tenant = pusher.tenants.of_profile(&target, &profile.labels);
+            pusher.submit(tenant, board.clone(), profile);
+        })
     }
 }
 

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, HashSet};
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use flamestore_model::TenantId;
 use flamestore_record::{ScrapeTarget, host_name};
 use flamestore_ring::key;
 use flamestore_server::Context;
@@ -13,7 +14,6 @@ use super::running::Assignment;
 use super::sharing::Sharing;
 use super::status::TargetName;
 use crate::discovery::{PodTarget, PodWatcher};
-use crate::namespaces::NamespaceTenants;
 
 /// By default, a distributor has this much memory for each target.
 const TARGET_BYTES: usize = 320 << 10;
@@ -26,7 +26,8 @@ const NEW_CONTAINER_NANOS: i64 = 60_000_000_000;
 pub(super) struct SharedTargets {
     urls: BTreeMap<u64, Assignment>,
     pub(super) watchers: Vec<PodWatcher>,
-    tenants: NamespaceTenants,
+    /// The tenant of the namespaces that the mapping lacks.
+    fallback: TenantId,
     pub(super) max_pod_targets: usize,
 }
 
@@ -40,7 +41,7 @@ pub(super) struct Choice {
 }
 
 impl SharedTargets {
-    pub(super) fn new(context: &Context, tenants: NamespaceTenants) -> Self {
+    pub(super) fn new(context: &Context, fallback: TenantId) -> Self {
         let config = &context.config.discovery;
         let process = &context.memory.budget;
         let max_pod_targets = match config.max_targets {
@@ -49,7 +50,7 @@ impl SharedTargets {
             given => given,
         };
         let watchers = PodWatcher::all(config, &process.part("scrapes", process.whole_bytes() / PODS_SHARE));
-        SharedTargets { urls: BTreeMap::new(), watchers, tenants, max_pod_targets }
+        SharedTargets { urls: BTreeMap::new(), watchers, fallback, max_pod_targets }
     }
 
     pub(super) fn add_url(&mut self, name: TargetName, url: &Uri, scrape: ScrapeTarget) {
@@ -83,7 +84,7 @@ impl SharedTargets {
     /// Returns the offer for the pods of a namespace, or for all. It does not depend on the mapped tenants, so a pod has
     /// one scraper while distributors differ in them.
     fn group(&self, namespace: Option<&str>) -> u64 {
-        key(&[self.tenants.fallback.as_str(), namespace.unwrap_or_default()])
+        key(&[self.fallback.as_str(), namespace.unwrap_or_default()])
     }
 
     /// Over the limit, namespaces take turns, so that one cannot crowd out the others. Within each, running targets stay.
@@ -119,7 +120,7 @@ impl SharedTargets {
     fn assignment(&self, target: &PodTarget, new_since_nanos: i64) -> Assignment {
         Assignment {
             name: TargetName {
-                tenant: self.tenants.of(&target.namespace).clone(),
+                tenant: self.fallback.clone(),
                 service: target.service.clone(),
                 source: target.address.clone(),
                 pod: Some(format!("{}/{}", target.namespace, target.pod)),

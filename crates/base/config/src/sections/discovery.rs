@@ -4,13 +4,19 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use flamestore_limits::namespace_map::is_namespace;
+use flamestore_limits::{NamespaceMap, NamespaceSet};
 use flamestore_model::TenantId;
+use flamestore_model::kubernetes::{NAMESPACE_LABELS, POD_LABELS};
+use flamestore_model::labels::is_legacy_name;
 
 use crate::key::ours;
 use crate::setting::section;
 
 /// The words in the annotations `profiles.grafana.com/TYPE.scrape`.
 const PROFILE_TYPES: [&str; 6] = ["cpu", "memory", "goroutine", "block", "mutex", "fgprof"];
+/// Discovery sets these labels for each pod, beside its name and its namespace.
+const OWN_LABELS: [&str; 7] = ["service_name", "container", "instance", "job", "workload", "image_tag", "image_digest"];
 
 section! {
     pub struct DiscoverySection {
@@ -23,26 +29,27 @@ section! {
             ours("discovery.service_account_dir", "discovery.service-account-dir");
         /// With multi-tenancy, the tenant of the namespaces that `discovery.tenants` lacks; empty = `anonymous`.
         tenant: Option<TenantId> = "", ours("discovery.tenant", "discovery.tenant"), tenant;
-        /// Entries `NAMESPACE TENANT`, for discovery and the chart's eBPF profiler. Requires multi-tenancy.
-        tenants: BTreeMap<String, TenantId> = "", ours("discovery.tenants", "discovery.tenants"), tenants;
+        /// Entries `NAMESPACE TENANT`, for discovery, counts of requests and the chart's eBPF profiler. A namespace may end
+        /// in `*`. The same key in a runtime file replaces them. Requires multi-tenancy.
+        tenants: NamespaceMap = "", ours("discovery.tenants", "discovery.tenants"), NamespaceMap::parse;
+        /// Entries `NAME VALUE`: labels of all scraped pods, such as `cluster eu-1`. No label of a pod replaces them.
+        labels: BTreeMap<String, String> = "", ours("discovery.labels", "discovery.labels"), labels;
         /// Time between two scrapes of a pod, from 1s to 1m. A CPU profile takes one second less.
         interval: Duration = "15s", ours("discovery.interval", "discovery.interval"), interval;
         /// The types that are scraped if a pod asks for them.
         profile_types: Vec<String> = "cpu,memory,goroutine,block,mutex,fgprof",
             ours("discovery.profile_types", "discovery.profile-types"), profile_types;
+        /// Namespaces whose CPU profiles are not scraped, because an eBPF profiler has them. A name may end in `*`.
+        skip_cpu_in: NamespaceSet = "", ours("discovery.skip_cpu_in", "discovery.skip-cpu-in"), NamespaceSet::parse;
         /// Maximum targets of one distributor; 0 = about 2,000 for each GiB of its memory.
         max_targets: usize = "0", ours("discovery.max_targets", "discovery.max-targets");
     }
 }
 
-fn check_namespace(name: &str) -> Result<(), String> {
-    let is_allowed = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
-    let is_valid = !name.is_empty() && name.chars().all(is_allowed);
-    if is_valid { Ok(()) } else { Err(format!("{name:?} is not the name of a namespace")) }
-}
-
 fn namespaces(mut names: Vec<String>) -> Result<Vec<String>, String> {
-    names.iter().try_for_each(|name| check_namespace(name))?;
+    if let Some(name) = names.iter().find(|name| !is_namespace(name)) {
+        return Err(format!("{name:?} is not the name of a namespace"));
+    }
     names.sort();
     names.dedup();
     Ok(names)
@@ -52,17 +59,22 @@ fn tenant(name: Option<String>) -> Result<Option<TenantId>, String> {
     name.map(|name| TenantId::parse(&name).map_err(|fault| fault.to_string())).transpose()
 }
 
-fn tenants(entries: Vec<String>) -> Result<BTreeMap<String, TenantId>, String> {
-    let mut tenants = BTreeMap::new();
+fn labels(entries: Vec<String>) -> Result<BTreeMap<String, String>, String> {
+    let mut labels = BTreeMap::new();
     for entry in entries {
-        let (namespace, name) = entry.trim().split_once(' ').ok_or("write each entry as `NAMESPACE TENANT`")?;
-        check_namespace(namespace)?;
-        let tenant = TenantId::parse(name.trim()).map_err(|fault| fault.to_string())?;
-        if tenants.insert(namespace.to_owned(), tenant).is_some() {
-            return Err(format!("the namespace {namespace} has two entries"));
+        let (name, value) = entry.trim().split_once(' ').ok_or("write each entry as `NAME VALUE`")?;
+        let name = name.replace('.', "_");
+        if !is_legacy_name(&name) || name.contains("__") {
+            return Err(format!("{name:?} must have only letters, digits and single `_`, and not start with a digit"));
+        }
+        if [&OWN_LABELS[..], &NAMESPACE_LABELS, &POD_LABELS].concat().contains(&name.as_str()) {
+            return Err(format!("{name} is a label that differs between pods"));
+        }
+        if labels.insert(name.clone(), value.trim().to_owned()).is_some() {
+            return Err(format!("the label {name} has two entries"));
         }
     }
-    Ok(tenants)
+    Ok(labels)
 }
 
 fn interval(interval: Duration) -> Result<Duration, String> {
@@ -79,13 +91,13 @@ fn profile_types(words: Vec<String>) -> Result<Vec<String>, String> {
 
 #[cfg(test)]
 mod tests {
-    use super::tenants;
+    use super::labels;
 
     #[test]
-    fn a_namespace_has_one_valid_tenant() {
-        let read = |text: &str| tenants(text.split(',').map(String::from).collect());
-        assert_eq!(read("shop a, cart  a").unwrap()["cart"].as_str(), "a");
-        for wrong in ["shop", "shop-* a", "shop a/b", "shop a,shop b"] {
+    fn labels_have_valid_names_that_discovery_does_not_set() {
+        let read = |text: &str| labels(text.split(',').map(String::from).collect());
+        assert_eq!(read("cluster eu-1, site  New York").unwrap()["site"], "New York");
+        for wrong in ["cluster", "a-b c", "__name__ a", "service.name a", "namespace a", "pod a", "a b,a c"] {
             assert!(read(wrong).is_err(), "{wrong}");
         }
     }

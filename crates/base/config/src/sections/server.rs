@@ -70,8 +70,8 @@ section! {
 section! {
     /// Files with overrides by tenant.
     pub struct RuntimeConfigSection {
-        /// Paths or HTTP(S) URLs of files with per-tenant `overrides:`, reloaded at run time. Later files take
-        /// precedence.
+        /// Paths or HTTP(S) URLs of files with per-tenant `overrides:` or with `discovery.tenants`, reloaded at run time.
+        /// Later files take precedence.
         files: Vec<PathBuf> = "", active("runtime_config.file", "runtime-config.file");
         /// Reload interval of the runtime configuration.
         period: Duration = "10s", active("runtime_config.period", "runtime-config.reload-period"), positive;
