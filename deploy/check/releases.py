@@ -116,12 +116,11 @@ class Rendered(unittest.TestCase):
             self.assertEqual([name for name in asked if name in pod["metadata"]["annotations"]], list(asked)[:count])
 
     def test_the_profiler_replaces_scrapes_of_cpu_and_passes_the_network_policy(self) -> None:
-        rule = {"action": "labeldrop", "regex": "mine"}
         values = {"networkPolicy": {"from": [{"podSelector": {"matchLabels": {"a": "b"}}}]}}
-        objects = render({**values, **DISCOVERY, **EBPF, "pyroscope": {"structuredConfig": {"limits": {"ingestion_relabeling_rules": [rule]}}}})
+        objects = render({**values, **DISCOVERY, **EBPF})
         self.assertEqual(config(objects)["discovery"]["profile_types"], ["memory", "goroutine", "block", "mutex", "fgprof"])
-        *ours, last = config(objects)["limits"]["ingestion_relabeling_rules"]
-        self.assertEqual(([one["target_label"] for one in ours], last), (["thread.id", "thread_id", "cpu.logical_number", "cpu_logical_number"], rule))
+        limited = config(render({**DISCOVERY, "ebpf": {"enabled": True, "namespaces": ["pay-*"]}}))["discovery"]
+        self.assertEqual((limited.get("profile_types"), limited["skip_cpu_in"]), (None, ["pay-*"]))
         labels = of_kind(objects, "DaemonSet")["ebpf"]["spec"]["template"]["metadata"]["labels"]
         self.assertIn({"podSelector": {"matchLabels": labels}}, of_kind(objects, "NetworkPolicy")["flamestore"]["spec"]["ingress"][0]["from"])
         for service in of_kind(objects, "Service").values():

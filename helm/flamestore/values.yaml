@@ -7,6 +7,19 @@ global:
 nameOverride: ""
 fullnameOverride: ""
 
+# Without a server, the release has only the eBPF profiler (docs/operations/several-clusters.md).
+server:
+  enabled: true
+  # Without a server, the address of the Flamestore that gets the profiles, with its path prefix.
+  url: ""
+  # A Secret whose key writer has a token for it.
+  existingSecret: ""
+  # A Secret whose key ca.crt has its CA. Default: the public CAs.
+  caSecret: ""
+
+# Labels of all profiles of discovery and ebpf: {cluster: eu-1, environment: production}. No label of a pod replaces them.
+labels: {}
+
 pyroscope:
   # Pods with all roles. More than one form a cluster, which requires S3, GCS or Azure. Separate roles have their own numbers below.
   replicaCount: 1
@@ -197,12 +210,13 @@ discovery:
   namespaces: []
   # If false, grant the rights to the service account yourself.
   createRoles: true
-  # With multi-tenancy, the tenants of namespaces, also for ebpf: {shop: team-a} (docs/operations/teams.md).
+  # With multi-tenancy, the tenants of namespaces, also for ebpf, requests and other clusters: {shop: team-a, "pay-*": payments}
+  # (docs/operations/teams.md). A change needs no restart.
   tenants: {}
   # With multi-tenancy, the tenant of all other namespaces.
   tenant: anonymous
   interval: 15s
-  # Any of cpu, memory, goroutine, block, mutex and fgprof. Default: all; with ebpf.enabled, all but cpu.
+  # Any of cpu, memory, goroutine, block, mutex and fgprof. Default: all, but no cpu in the namespaces that ebpf profiles.
   profileTypes: []
   # For each distributor. Default: derived from its memory.
   maxTargets: 0
@@ -211,9 +225,15 @@ discovery:
 requests:
   # Its URL, such as http://prometheus-operated.monitoring:9090. Empty: off.
   from: ""
-  # The requests a second. The default is for the span metrics of the OpenTelemetry Collector.
-  query: sum by (service_name, span_name) (rate(traces_span_metrics_calls_total{span_kind="SPAN_KIND_SERVER"}[3m:1m]))
-  # With multi-tenancy, the tenant of the counts. Default: discovery.tenant.
+  # The requests a second. The default is for the span metrics of the OpenTelemetry Collector. With the label `endpoint`, they were
+  # scraped by the Prometheus operator, and `namespace` is that of the Collector.
+  query: >-
+    sum by (service_name, span_name, namespace, cluster, environment) (label_replace(label_replace(label_replace(
+    rate(traces_span_metrics_calls_total{span_kind="SPAN_KIND_SERVER"}[3m:1m]),
+    "namespace", "", "endpoint", ".+"),
+    "namespace", "$1", "exported_namespace", "(.+)"),
+    "namespace", "$1", "k8s_namespace_name", "(.+)"))
+  # With multi-tenancy, the tenant of all counts. Default: that of their namespace, or else discovery.tenant.
   tenant: ""
 
 # Runs OpenTelemetry's eBPF profiler on each node, as root in the process namespace of the host (docs/operations/kubernetes.md).
@@ -225,8 +245,12 @@ ebpf:
     tag: 0.159.0
     pullPolicy: IfNotPresent
   imagePullSecrets: []
-  # With multi-tenancy, the tenant of the profiles. Default: discovery.tenant.
+  # With multi-tenancy, the tenant of all profiles. Default: that of their namespace, or else discovery.tenant of the server.
   tenant: ""
+  # Stores only the profiles of these namespaces: [shop, "pay-*"]. The others are still taken and sent. Default: all processes.
+  namespaces: []
+  # Labels of pods that their profiles get: [team].
+  podLabels: []
   # Overrides of the Collector's configuration: {receivers: {profiling: {samples_per_second: 50}}}.
   config: {}
   # Nodes with kernel.perf_event_paranoid above 2, the default of Debian and Ubuntu, need [SYS_ADMIN].
@@ -356,6 +380,8 @@ dataSource:
   uid: flamestore
   # With multi-tenancy, the tenant that it queries. Default: discovery.tenant.
   tenant: ""
+  # Creates a data source for each of these tenants instead, such as "Flamestore team-a".
+  tenants: []
   # Seconds that Grafana waits for an answer, at least 3. Queries end 2 seconds earlier, or at querier.timeout. Default: Grafana's 30.
   timeout: 0
   labels:

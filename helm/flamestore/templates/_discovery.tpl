@@ -1,24 +1,27 @@
 {{/* The section of the configuration for discovery. */}}
 {{- define "flamestore.discoveryConfig" -}}
 {{- $discovery := .Values.discovery }}
-{{- if or $discovery.enabled $discovery.tenants }}
+{{- $labels := include "flamestore.clusterLabels" . | fromYaml }}
+{{- if or $discovery.enabled $discovery.tenants (ne $discovery.tenant "anonymous") }}
 discovery:
   tenant: {{ quote $discovery.tenant }}
   {{- with $discovery.tenants }}
-  tenants:
-    {{- range $namespace, $tenant := . }}
-    - {{ printf "%s %s" $namespace $tenant | quote }}
-    {{- end }}
+  tenants: {{ include "flamestore.entries" . }}
   {{- end }}
 {{- end }}
 {{- if $discovery.enabled }}
 {{- $types := $discovery.profileTypes }}
-{{- /* The profiler has the CPU time of all pods already, so a scrape would count it twice. */}}
-{{- if and .Values.ebpf.enabled (not $types) }}{{ $types = list "memory" "goroutine" "block" "mutex" "fgprof" }}{{ end }}
+{{- $skipped := list }}
+{{- /* The profiler has the CPU time of its pods already, so a scrape would count it twice. */}}
+{{- if and .Values.ebpf.enabled (not $types) }}
+{{- $skipped = .Values.ebpf.namespaces }}
+{{- if not $skipped }}{{ $types = list "memory" "goroutine" "block" "mutex" "fgprof" }}{{ end }}
+{{- end }}
   enabled: true
   service_account_dir: /etc/flamestore-discovery
   interval: {{ $discovery.interval }}
-  {{- range $key, $value := dict "namespaces" $discovery.namespaces "profile_types" $types "max_targets" $discovery.maxTargets }}
+  {{- range $key, $value := dict "namespaces" $discovery.namespaces "profile_types" $types "max_targets" $discovery.maxTargets
+      "skip_cpu_in" $skipped "labels" (include "flamestore.entries" $labels | fromJsonArray) }}
   {{- if $value }}
   {{ $key }}: {{ toJson $value }}
   {{- end }}

@@ -5,13 +5,23 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{- end }}
 
 {{/*
-Relabelling rules for the profiler, whose samples would make a series of each pair of thread and core. No processor of its Collector can
-change the attributes of a sample, so the distributor removes them.
+The server that gets the profiles: its `url`, the Secrets with the `token` and the `ca`, the `tenant`, and whether it maps namespaces to
+tenants. Another server chooses the tenant itself unless the values name one.
 */}}
-{{- define "flamestore.ebpfRules" -}}
-{{- /* The names have underscores if the tenant's labels are sanitised. */}}
-{{- range list "thread.id" "thread_id" "cpu.logical_number" "cpu_logical_number" }}
-- { source_labels: [job], regex: flamestore-ebpf, target_label: {{ . }}, replacement: "" }
+{{- define "flamestore.ebpfServer" -}}
+{{- $tenant := default .Values.discovery.tenant .Values.ebpf.tenant }}
+{{- if .Values.server.enabled }}
+url: {{ include "flamestore.url" (dict "root" . "role" "distributor") }}
+token: {{ ternary (include "flamestore.tokensSecret" .) "" .Values.auth.enabled | quote }}
+ca: {{ ternary (include "flamestore.tlsSecret" .) "" (eq (include "flamestore.scheme" .) "https") | quote }}
+tenant: {{ quote $tenant }}
+byNamespace: {{ eq (include "flamestore.hasTenants" .) "true" }}
+{{- else }}
+url: {{ trimSuffix "/" .Values.server.url | quote }}
+token: {{ quote .Values.server.existingSecret }}
+ca: {{ quote .Values.server.caSecret }}
+tenant: {{ ternary .Values.ebpf.tenant $tenant (eq $tenant "anonymous") | quote }}
+byNamespace: true
 {{- end }}
 {{- end }}
 
@@ -21,12 +31,16 @@ change the attributes of a sample, so the distributor removes them.
 {{- $labels := dict "namespace" "k8s.namespace.name" "pod" "k8s.pod.name" "container" "k8s.container.name" "node" "k8s.node.name"
     "image_tag" "container.image.tag" }}
 {{- $kept := concat (keys $labels | sortAlpha) (list "workload" "image_digest" "job" "service.name" "process.executable.name") }}
+{{- $server := include "flamestore.ebpfServer" . | fromYaml }}
+{{- $clusterLabels := include "flamestore.clusterLabels" . | fromYaml }}
+{{- $kept = concat $kept (keys $clusterLabels | sortAlpha) }}
+{{- $resets := or $server.byNamespace .Values.ebpf.namespaces .Values.ebpf.podLabels }}
 receivers:
   profiling:
     reporter_interval: 15s
 processors:
-  {{- if .Values.discovery.tenants }}
-  {{- /* k8s_attributes keeps attributes that exist, so a process that describes itself could name another namespace. */}}
+  {{- if $resets }}
+  {{- /* k8s_attributes keeps attributes that exist, so a process that describes itself could name another namespace or team. */}}
   transform/reset:
     profile_statements:
       - keep_keys(resource.attributes, ["container.id", "service.name", "process.executable.name"])
@@ -47,6 +61,11 @@ processors:
         - { from: pod, key: service_name, tag_name: labelled_name }
         - { from: pod, key: workload, tag_name: labelled_workload }
         - { from: pod, key: rollouts-pod-template-hash, tag_name: rollout_hash }
+        {{- range .Values.ebpf.podLabels }}
+        {{- include "flamestore.checkLabel" (dict "value" "ebpf.podLabels" "name" .) }}
+        {{- $kept = append $kept (include "flamestore.labelName" .) }}
+        - { from: pod, key: {{ quote . }}, tag_name: {{ include "flamestore.labelName" . | quote }} }
+        {{- end }}
   transform:
     error_mode: ignore
     profile_statements:
@@ -74,19 +93,29 @@ processors:
       {{- range list "annotated_name" "labelled_name" "otel_name" "profiles_name" }}
       - {{ include "flamestore.ebpfCopy" (list "service.name" .) }}
       {{- end }}
-      - keep_keys(resource.attributes, {{ toJson $kept }})
+      {{- /* These replace the labels of a pod. The Collector reads `$$` as `$`. */}}
+      {{- range $name, $value := $clusterLabels }}
+      - {{ printf "set(resource.attributes[%q], %q)" $name (replace "$" "$$" $value) | toJson }}
+      {{- end }}
+      - keep_keys(resource.attributes, {{ uniq $kept | toJson }})
 exporters:
   otlp_http:
-    endpoint: {{ include "flamestore.url" (dict "root" . "role" "distributor") }}
+    endpoint: {{ quote $server.url }}
     headers:
-      X-Scope-OrgID: {{ default .Values.discovery.tenant .Values.ebpf.tenant | quote }}
-      {{- if .Values.discovery.tenants }}
+      {{- with $server.tenant }}
+      X-Scope-OrgID: {{ quote . }}
+      {{- end }}
+      {{- if $server.byNamespace }}
       X-Flamestore-Tenant-By: namespace
       {{- end }}
-      {{- if .Values.auth.enabled }}
+      {{- /* The profiler's image has no processor that can drop profiles, so the distributor does that. */}}
+      {{- with .Values.ebpf.namespaces }}
+      X-Flamestore-Only-Namespaces: {{ join "," . | quote }}
+      {{- end }}
+      {{- if $server.token }}
       Authorization: Bearer ${env:FLAMESTORE_TOKEN}
       {{- end }}
-    {{- if eq (include "flamestore.scheme" .) "https" }}
+    {{- if $server.ca }}
     tls:
       ca_file: /etc/flamestore-tls/ca.crt
     {{- end }}
@@ -94,7 +123,7 @@ service:
   pipelines:
     profiles:
       receivers: [profiling]
-      processors: [{{ if .Values.discovery.tenants }}transform/reset, {{ end }}k8s_attributes, transform]
+      processors: [{{ if $resets }}transform/reset, {{ end }}k8s_attributes, transform]
       exporters: [otlp_http]
 {{- end }}
 
@@ -128,4 +157,21 @@ appArmorProfile:
 {{- $_ := set $context "allowPrivilegeEscalation" false }}
 {{- end }}
 {{- toYaml $context }}
+{{- end }}
+
+{{- define "flamestore.ebpfNotes" }}
+
+The eBPF profiler runs on each node as root, sees all its processes, and may list and watch all pods. If its pods are missing, check that the
+namespace allows privileged pods:
+  kubectl --namespace {{ .Release.Namespace }} describe daemonset {{ include "flamestore.fullname" . }}-ebpf
+{{- $context := include "flamestore.ebpfSecurityContext" . | fromYaml }}
+{{- if not (or $context.privileged (has "SYS_ADMIN" $context.capabilities.add)) }}
+
+On Debian and Ubuntu, kernel.perf_event_paranoid is above 2. The profiler then exits, and wrongly says that the kernel "may be affected by a Linux
+kernel bug". Lower that setting to 2 on the nodes, or upgrade with --set 'ebpf.extraCapabilities={SYS_ADMIN}'.
+{{- end }}
+{{- with .Values.ebpf.namespaces }}
+
+The profiles of all processes are sent, and only those of these namespaces are stored: {{ join ", " . }}.
+{{- end }}
 {{- end }}

@@ -62,11 +62,6 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- $entry := dict "tenant" (default $.Values.discovery.tenant .tenant) "targets" (list (dict "requests_from" .from "query" .query)) }}
 {{- $_ := set $config "pyroscope" (set $own "scrape_profiles" (append (default (list) $own.scrape_profiles) $entry)) }}
 {{- end }}{{ end }}
-{{- if .Values.ebpf.enabled }}
-{{- $limits := default (dict) $config.limits }}
-{{- $rules := concat (include "flamestore.ebpfRules" . | fromYamlArray) (default (list) $limits.ingestion_relabeling_rules) }}
-{{- $_ := set $config "limits" (set $limits "ingestion_relabeling_rules" $rules) }}
-{{- end }}
 {{- toYaml $config }}
 {{- end }}
 
@@ -159,9 +154,30 @@ one that no supported Kubernetes has.
 {{- if .Capabilities.APIVersions.Has "apps/v1beta1" }}true{{ end }}
 {{- end }}
 
+{{/*
+"true" if Helm renders without a cluster, but is told its APIs, as by Argo CD. Helm adds them to its own list, which has no kinds and has
+each version once.
+*/}}
+{{- define "flamestore.isToldAPIs" -}}
+{{- $versions := .Capabilities.APIVersions }}
+{{- $isTold := or ($versions.Has "apps/v1/Deployment") (gt (sub (len $versions) (len (without $versions "apps/v1"))) 1) }}
+{{- if and $isTold (include "flamestore.isOffline" .) }}true{{ end }}
+{{- end }}
+
 {{/* "true" unless a cluster says that it has no Prometheus operator. */}}
 {{- define "flamestore.hasMonitoring" -}}
-{{- if or (.Capabilities.APIVersions.Has "monitoring.coreos.com/v1") (include "flamestore.isOffline" .) }}true{{ end }}
+{{- $isUnknown := and (include "flamestore.isOffline" .) (not (include "flamestore.isToldAPIs" .)) }}
+{{- if or (.Capabilities.APIVersions.Has "monitoring.coreos.com/v1") $isUnknown }}true{{ end }}
+{{- end }}
+
+{{/*
+Rejects a value whose objects the release needs and the cluster does not know. With a cluster, Helm does that itself.
+Call with (dict "root" $ "value" "httpRoute.enabled" "api" "gateway.networking.k8s.io/v1").
+*/}}
+{{- define "flamestore.requireAPI" -}}
+{{- if and (include "flamestore.isToldAPIs" .root) (not (.root.Capabilities.APIVersions.Has .api)) }}
+{{- fail (printf "%s needs the API %s, which the cluster lacks: install its controller first" .value .api) }}
+{{- end }}
 {{- end }}
 
 {{/* "true" if there can be several pods, which then form a cluster. */}}

@@ -7,10 +7,15 @@ The pod template of a component. Call with (dict "root" $ "component" "ingester"
 {{- $s := .settings }}
 {{- $cluster := include "flamestore.isCluster" $root }}
 {{- $https := eq (include "flamestore.scheme" $root) "https" }}
-{{- $discovers := and $root.Values.discovery.enabled (has $component (list "all" "distributor")) }}
+{{- $isDistributor := has $component (list "all" "distributor") }}
+{{- $discovers := and $root.Values.discovery.enabled $isDistributor }}
+{{- $runtimeFiles := list "/etc/pyroscope/overrides/overrides.yaml" }}
+{{- if and $isDistributor (include "flamestore.reloadsTenants" $root) }}
+{{- $runtimeFiles = append $runtimeFiles "/etc/pyroscope/overrides/tenants.yaml" }}
+{{- end }}
 metadata:
   annotations:
-    checksum/config: {{ include "flamestore.config" $root | sha256sum }}
+    checksum/config: {{ include "flamestore.configChecksum" $root }}
     {{- range $value, $stage := include "flamestore.stages" $root | fromYaml }}
     {{- if ne $stage "disabled" }}
     flamestore/{{ $value }}: {{ $stage }}
@@ -56,7 +61,7 @@ spec:
       args:
         - -target={{ $component }}
         - -config.file=/etc/flamestore/config.yaml
-        - -runtime-config.file=/etc/pyroscope/overrides/overrides.yaml
+        - -runtime-config.file={{ join "," $runtimeFiles }}
         - -server.http-listen-port={{ $s.service.port }}
         - -server.grpc-listen-port={{ $s.grpc.port }}
         {{- with include "flamestore.shutdownTimeout" . }}

@@ -1,10 +1,14 @@
 {{/*
 Restores the defaults of values that are null. A section whose lines are all commented out is null, and Helm then drops its defaults.
-Then decides whether the release has credentials. Each template calls this first.
+Then decides whether the release has credentials, or checks the values for a release without a server. Each template calls this first.
 */}}
 {{- define "flamestore.defaults" -}}
 {{- include "flamestore.restore" (dict "values" .Values "defaults" (.Files.Get "files/defaults.yaml" | fromYaml)) }}
+{{- if .Values.server.enabled }}
 {{- include "flamestore.resolveAuth" . }}
+{{- else }}
+{{- include "flamestore.checkWithoutServer" . }}
+{{- end }}
 {{- end }}
 
 {{- define "flamestore.restore" -}}

@@ -1,4 +1,5 @@
 {{- include "flamestore.defaults" . }}
+{{- if .Values.server.enabled }}
 {{- range $component := include "flamestore.components" . | fromYamlArray }}
 {{- $settings := include "flamestore.settings" (dict "root" $ "role" $component) | fromYaml }}
 {{- $scaling := $settings.autoscaling }}
@@ -53,5 +54,6 @@ spec:
   behavior:
     {{- toYaml . | nindent 4 }}
   {{- end }}
+{{- end }}
 {{- end }}
 {{- end }}

@@ -1,5 +1,6 @@
 {{- include "flamestore.defaults" . }}
 {{- if and .Values.tls.enabled (not .Values.tls.existingSecret) }}
+{{- include "flamestore.requireAPI" (dict "root" . "value" "tls.enabled without tls.existingSecret" "api" "cert-manager.io/v1") }}
 {{- $name := include "flamestore.fullname" . }}
 {{- $issuer := .Values.tls.issuerRef }}
 {{- if not $issuer }}

@@ -1,4 +1,5 @@
 {{- include "flamestore.defaults" . }}
+{{- if .Values.server.enabled }}
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -20,3 +21,9 @@ metadata:
 data:
   overrides.yaml: |
     {{- toYaml (dict "overrides" .Values.pyroscope.tenantOverrides) | nindent 4 }}
+  {{- /* During an upgrade, pods of 0.7 would refuse this key in overrides.yaml. If they restart, they find the mapping in config.yaml. */}}
+  {{- if include "flamestore.reloadsTenants" . }}
+  tenants.yaml: |
+    {{- toYaml (dict "discovery" (dict "tenants" (include "flamestore.entries" .Values.discovery.tenants | fromJsonArray))) | nindent 4 }}
+  {{- end }}
+{{- end }}

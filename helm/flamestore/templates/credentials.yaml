@@ -1,4 +1,6 @@
 {{- include "flamestore.defaults" . }}
+{{- if .Values.server.enabled }}
+{{- include "flamestore.checkWithServer" . }}
 {{- include "flamestore.checkSecurity" . }}
 {{- if .Values.auth.enabled }}
 # The pods reload this file, so a change needs no restart.
@@ -30,5 +32,6 @@ immutable: true
 {{- end }}
 data:
   {{- include "flamestore.tokens" . | nindent 2 }}
+{{- end }}
 {{- end }}
 {{- end }}

@@ -1,35 +1,26 @@
 {{- include "flamestore.defaults" . }}
 {{- if .Values.dataSource.enabled }}
 {{- $s := .Values.dataSource }}
-{{- $tenant := default .Values.discovery.tenant $s.tenant }}
-{{- include "flamestore.checkTenant" (dict "root" . "credential" "grafana" "value" "dataSource.tenant" "tenant" $tenant) }}
-{{- $source := dict "name" $s.name "uid" $s.uid "type" "grafana-pyroscope-datasource" "access" "proxy"
-    "url" (include "flamestore.url" (dict "root" . "role" "query-frontend")) "jsonData" (dict "minStep" "15s") }}
 {{- $hasToken := and .Values.auth.enabled (not .Values.auth.existingSecret) }}
-{{- if .Values.auth.enabled }}
-{{- /* Grafana replaces variables with those of its own environment, and $$ with $. */}}
-{{- $password := "$FLAMESTORE_TOKEN" }}
-{{- if $hasToken }}{{ $password = (include "flamestore.tokens" . | fromYaml).grafana | b64dec | trim | replace "$" "$$" }}{{ end }}
-{{- $_ := merge $source (dict "basicAuth" true "basicAuthUser" "grafana" "secureJsonData" (dict "basicAuthPassword" $password)) }}
+{{- if and $s.tenants (not (include "flamestore.hasTenants" .)) }}
+{{- fail "dataSource.tenants requires pyroscope.structuredConfig.multitenancy_enabled" }}
 {{- end }}
-{{- if eq (include "flamestore.scheme" .) "https" }}
-{{- $_ := merge $source (dict "jsonData" (dict "tlsAuthWithCACert" true) "secureJsonData" (dict "tlsCACert" "$FLAMESTORE_CA")) }}
+{{- /* The data source of this tenant has the plain name and uid, so that a new list breaks no dashboard. */}}
+{{- $main := default .Values.discovery.tenant $s.tenant }}
+{{- $tenants := $s.tenants }}
+{{- if or $s.tenant (not $tenants) }}{{ $tenants = prepend $tenants $main | uniq }}{{ end }}
+{{- $sources := list }}
+{{- range $tenant := $tenants }}
+{{- $value := ternary "a tenant of dataSource.tenants" "dataSource.tenant" (has $tenant $s.tenants) }}
+{{- include "flamestore.checkTenant" (dict "root" $ "credential" "grafana" "value" $value "tenant" $tenant) }}
+{{- $source := include "flamestore.dataSource" (dict "root" $ "tenant" $tenant "hasToken" $hasToken) | fromYaml }}
+{{- if ne $tenant $main }}
+{{- $_ := set $source "name" (printf "%s %s" $s.name $tenant) }}
+{{- $_ := set $source "uid" (include "flamestore.dataSourceUID" (printf "%s-%s" $s.uid $tenant)) }}
 {{- end }}
-{{- $headers := list }}
-{{- if include "flamestore.hasTenants" . }}
-{{- $headers = append $headers (list "X-Scope-OrgID" $tenant) }}
+{{- $sources = append $sources $source }}
 {{- end }}
-{{- with int $s.timeout }}
-{{- $_ := set $source.jsonData "timeout" . }}
-{{- /* The server's error must arrive before Grafana gives up. */}}
-{{- $headers = append $headers (list "Connect-Timeout-Ms" (sub . 2 | mul 1000 | toString)) }}
-{{- end }}
-{{- /* Grafana stops reading at the first missing number. */}}
-{{- range $index, $header := $headers }}
-{{- $_ := set $source.jsonData (printf "httpHeaderName%d" (add1 $index)) (first $header) }}
-{{- $_ := merge $source (dict "secureJsonData" (dict (printf "httpHeaderValue%d" (add1 $index)) (last $header))) }}
-{{- end }}
-{{- $file := dict "apiVersion" 1 "datasources" (list $source) | toYaml }}
+{{- $file := dict "apiVersion" 1 "datasources" $sources | toYaml }}
 apiVersion: v1
 kind: {{ ternary "Secret" "ConfigMap" $hasToken }}
 metadata:

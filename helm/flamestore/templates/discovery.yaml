@@ -1,4 +1,5 @@
 {{- include "flamestore.defaults" . }}
+{{- if .Values.server.enabled }}
 {{- $discovery := .Values.discovery }}
 {{- $settings := include "flamestore.settings" (dict "root" . "role" (include "flamestore.componentOf" (dict "root" . "role" "distributor"))) | fromYaml }}
 {{- $configured := include "flamestore.serverSetting" (dict "root" . "settings" $settings "flag" "discovery.enabled" "key" "discovery.enabled") }}
@@ -12,4 +13,5 @@
 {{- end }}
 {{- /* The roles keep one service account, because cloud identities trust its name. Only distributors get its token. */}}
 {{- include "flamestore.podRights" (dict "root" . "purpose" "discovery" "account" $account "namespaces" $discovery.namespaces) }}
+{{- end }}
 {{- end }}

@@ -1,4 +1,5 @@
 {{- include "flamestore.defaults" . }}
+{{- if .Values.server.enabled }}
 {{- range $component := include "flamestore.components" . | fromYamlArray }}
 {{- $settings := include "flamestore.settings" (dict "root" $ "role" $component) | fromYaml }}
 {{- if $settings.podDisruptionBudget.enabled }}
@@ -20,5 +21,6 @@ spec:
     matchLabels:
       {{- include "flamestore.selectorLabels" $ | nindent 6 }}
       app.kubernetes.io/component: {{ $component }}
+{{- end }}
 {{- end }}
 {{- end }}

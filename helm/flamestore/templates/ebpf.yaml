@@ -1,6 +1,7 @@
 {{- include "flamestore.defaults" . }}
 {{- if .Values.ebpf.enabled }}
 {{- $s := .Values.ebpf }}
+{{- if .Values.server.enabled }}
 {{- include "flamestore.checkTenant" (dict "root" . "credential" "writer" "value" "ebpf.tenant" "tenant" (default .Values.discovery.tenant $s.tenant)) }}
 {{- if and .Values.discovery.tenants $s.tenant (ne $s.tenant .Values.discovery.tenant) }}
 {{- fail "with discovery.tenants, the other namespaces belong to discovery.tenant: remove ebpf.tenant" }}
@@ -8,8 +9,9 @@
 {{- range values .Values.discovery.tenants | uniq | sortAlpha }}
 {{- include "flamestore.checkTenant" (dict "root" $ "credential" "writer" "value" "a tenant of discovery.tenants" "tenant" .) }}
 {{- end }}
+{{- end }}
 {{- $name := printf "%s-ebpf" (include "flamestore.fullname" .) }}
-{{- $https := eq (include "flamestore.scheme" .) "https" }}
+{{- $server := include "flamestore.ebpfServer" . | fromYaml }}
 {{- $config := mustMergeOverwrite (include "flamestore.ebpfConfig" . | fromYaml) $s.config | toYaml }}
 {{- $hasAppArmorField := semverCompare ">=1.30-0" .Capabilities.KubeVersion.Version }}
 {{- $context := include "flamestore.ebpfSecurityContext" . | fromYaml }}
@@ -86,11 +88,11 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: spec.nodeName
-            {{- if .Values.auth.enabled }}
+            {{- with $server.token }}
             - name: FLAMESTORE_TOKEN
               valueFrom:
                 secretKeyRef:
-                  name: {{ include "flamestore.tokensSecret" . }}
+                  name: {{ . }}
                   key: writer
             {{- end }}
           # The profiler loads programs into the kernel, and reads the memory and the files of all processes.
@@ -107,7 +109,7 @@ spec:
             - name: tracing
               mountPath: /sys/kernel/tracing
               readOnly: true
-            {{- if $https }}
+            {{- if $server.ca }}
             - name: tls
               mountPath: /etc/flamestore-tls
               readOnly: true
@@ -119,10 +121,10 @@ spec:
         - name: tracing
           hostPath:
             path: /sys/kernel/tracing
-        {{- if $https }}
+        {{- with $server.ca }}
         - name: tls
           secret:
-            secretName: {{ include "flamestore.tlsSecret" . }}
+            secretName: {{ . }}
             items:
               - { key: ca.crt, path: ca.crt }
         {{- end }}

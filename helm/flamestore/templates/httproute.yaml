@@ -1,5 +1,6 @@
 {{- include "flamestore.defaults" . }}
 {{- if .Values.httpRoute.enabled }}
+{{- include "flamestore.requireAPI" (dict "root" . "value" "httpRoute.enabled" "api" "gateway.networking.k8s.io/v1") }}
 apiVersion: gateway.networking.k8s.io/v1
 kind: HTTPRoute
 metadata:

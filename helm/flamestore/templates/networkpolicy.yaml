@@ -1,4 +1,5 @@
 {{- include "flamestore.defaults" . }}
+{{- if .Values.server.enabled }}
 {{- if .Values.networkPolicy.enabled }}
 {{- $ambient := include "flamestore.isAmbient" . }}
 apiVersion: networking.k8s.io/v1
@@ -64,4 +65,5 @@ spec:
     {{- with uniq $extra }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
+{{- end }}
 {{- end }}

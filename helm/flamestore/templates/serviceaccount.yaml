@@ -1,4 +1,5 @@
 {{- include "flamestore.defaults" . }}
+{{- if .Values.server.enabled }}
 {{- if .Values.pyroscope.serviceAccount.create }}
 apiVersion: v1
 kind: ServiceAccount
@@ -12,4 +13,5 @@ metadata:
     {{- include "flamestore.strings" . | nindent 4 }}
   {{- end }}
 automountServiceAccountToken: false
+{{- end }}
 {{- end }}

@@ -1,4 +1,5 @@
 {{- include "flamestore.defaults" . }}
+{{- if .Values.server.enabled }}
 {{- if and (include "flamestore.hasRoles" .) .Values.pyroscope.service.nodePort }}
 {{- fail "pyroscope.service.nodePort would give one port to the Services of all roles: set it in pyroscope.components.ROLE.service" }}
 {{- end }}
@@ -128,5 +129,6 @@ spec:
       {{- with include "flamestore.publicProtocol" (dict "root" $ "settings" $settings) }}
       appProtocol: {{ quote . }}
       {{- end }}
+{{- end }}
 {{- end }}
 {{- end }}

@@ -1,4 +1,5 @@
 {{- include "flamestore.defaults" . }}
+{{- if .Values.server.enabled }}
 {{- $s := .Values.pyroscope }}
 {{- $https := eq (include "flamestore.scheme" .) "https" }}
 # Pushes a profile of the service helm-test as an SDK would, and queries it as Grafana would.
@@ -80,3 +81,4 @@ spec:
         items:
           - { key: ca.crt, path: ca.crt }
     {{- end }}
+{{- end }}

@@ -1,4 +1,5 @@
 {{- include "flamestore.defaults" . }}
+{{- if .Values.server.enabled }}
 {{- range $component := include "flamestore.components" . | fromYamlArray }}
 {{- $settings := include "flamestore.settings" (dict "root" $ "role" $component) | fromYaml }}
 {{- include "flamestore.check" (dict "root" $ "settings" $settings) }}
@@ -74,4 +75,5 @@ spec:
     {{- toYaml . | nindent 4 }}
     {{- end }}
   {{- end }}
+{{- end }}
 {{- end }}

@@ -156,6 +156,9 @@ metadata:
 data:
   overrides.yaml: |
     overrides: {}
+  tenants.yaml: |
+    discovery:
+      tenants: []
 
 ---
 # Source: flamestore/templates/extra-objects.yaml
@@ -309,7 +312,7 @@ spec:
           args:
             - -target=all
             - -config.file=/etc/flamestore/config.yaml
-            - -runtime-config.file=/etc/pyroscope/overrides/overrides.yaml
+            - -runtime-config.file=/etc/pyroscope/overrides/overrides.yaml,/etc/pyroscope/overrides/tenants.yaml
             - -server.http-listen-port=4040
             - -server.grpc-listen-port=9095
             - -server.graceful-shutdown-timeout=75s
