@@ -1,6 +1,7 @@
 //! Tests the profiling of pods: discovery with a real API server, shared URLs, and profiles with the labels of eBPF agents.
 
 mod api_server;
+mod clusters;
 mod discovery;
 mod labels;
 mod pods;

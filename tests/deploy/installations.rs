@@ -190,6 +190,6 @@ fn volume_files(rendered: &Rendered, volume: &Value) -> Vec<(String, String)> {
 }
 
 /// Decodes a value of a Secret.
-pub(super) fn decoded(base64: &str) -> String {
+pub(crate) fn decoded(base64: &str) -> String {
     String::from_utf8(BASE64_STANDARD.decode(base64).unwrap()).unwrap()
 }

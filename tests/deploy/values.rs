@@ -12,14 +12,14 @@ use super::{checkout, has, read};
 const CHART: &str = "helm/flamestore";
 
 #[derive(Debug, Default, PartialEq)]
-pub(super) struct Rendered(Vec<Value>);
+pub(crate) struct Rendered(pub(crate) Vec<Value>);
 
 impl Rendered {
     fn of_chart(chart: &Path, values: &Value) -> Result<Rendered, String> {
         Rendered::with_args(chart, values, &[])
     }
 
-    pub(super) fn with_args(chart: &Path, values: &Value, args: &[&str]) -> Result<Rendered, String> {
+    pub(crate) fn with_args(chart: &Path, values: &Value, args: &[&str]) -> Result<Rendered, String> {
         let file = tempfile::NamedTempFile::new().unwrap();
         fs::write(&file, values.to_string()).unwrap();
         let mut helm = Command::new("helm");
@@ -47,11 +47,11 @@ impl Rendered {
         Rendered::of(&json!({"pyroscope": pyroscope, "architecture": {"microservices": {"enabled": true}}}))
     }
 
-    pub(super) fn all(&self, kind: &str) -> Vec<&Value> {
+    pub(crate) fn all(&self, kind: &str) -> Vec<&Value> {
         self.0.iter().filter(|object| object["kind"] == kind).collect()
     }
 
-    pub(super) fn named(&self, kind: &str, name: &str) -> &Value {
+    pub(crate) fn named(&self, kind: &str, name: &str) -> &Value {
         self.all(kind).into_iter().find(|object| object["metadata"]["name"] == name).expect(name)
     }
 
@@ -61,12 +61,12 @@ impl Rendered {
         self
     }
 
-    pub(super) fn pod(&self, component: &str) -> &Value {
+    pub(crate) fn pod(&self, component: &str) -> &Value {
         let mut pods = self.0.iter().map(|object| &object["spec"]["template"]);
         pods.find(|pod| pod["metadata"]["labels"]["app.kubernetes.io/component"] == component).expect(component)
     }
 
-    pub(super) fn container(&self, component: &str) -> &Value {
+    pub(crate) fn container(&self, component: &str) -> &Value {
         &self.pod(component)["spec"]["containers"][0]
     }
 

@@ -12,18 +12,22 @@ use crate::tools;
 /// The name of the program in Debian.
 const PROGRAM: &str = "prometheus-alertmanager";
 
-/// A running Alertmanager that notifies nobody.
+/// A running Alertmanager.
 pub struct Alertmanager {
     process: Process,
 }
 
 impl Alertmanager {
-    /// Returns `None`, and marks the test as skipped, if the program is missing.
+    /// Starts one that notifies nobody.
     pub fn start() -> Option<Alertmanager> {
+        Self::with_config(&json!({"route": {"receiver": "nobody"}, "receivers": [{"name": "nobody"}]}))
+    }
+
+    /// Returns `None`, and marks the test as skipped, if the program is missing.
+    pub fn with_config(settings: &Value) -> Option<Alertmanager> {
         let command = |addr, dir: &tempfile::TempDir| {
             let (config, data) = (dir.path().join("alertmanager.yaml"), dir.path().join("data"));
-            fs::write(&config, json!({"route": {"receiver": "nobody"}, "receivers": [{"name": "nobody"}]}).to_string())
-                .expect("its configuration");
+            fs::write(&config, settings.to_string()).expect("its configuration");
             let mut command = Command::new(PROGRAM);
             command
                 .arg(format!("--config.file={}", config.display()))

@@ -113,6 +113,19 @@ impl ApiServer {
         serde_json::from_str(&text).unwrap()
     }
 
+    /// Creates an object of the chart. Unknown fields are errors.
+    pub(super) fn apply(&self, object: &Value) {
+        let version = object["apiVersion"].as_str().unwrap();
+        let root = if version == "v1" { "api" } else { "apis" };
+        let scope = object["metadata"]["namespace"].as_str().map(|name| format!("/namespaces/{name}"));
+        let plural = match object["kind"].as_str().unwrap() {
+            "Ingress" => "ingresses".to_owned(),
+            "NetworkPolicy" => "networkpolicies".to_owned(),
+            kind => format!("{}s", kind.to_lowercase()),
+        };
+        self.create(&format!("/{root}/{version}{}/{plural}?fieldValidation=Strict", scope.unwrap_or_default()), object);
+    }
+
     pub(super) fn patch(&self, path: &str, change: &Value) {
         let (status, text) = self.admin().merge_patch(path, change).unwrap();
         assert_eq!(status, 200, "{path}: {text}");
@@ -128,9 +141,7 @@ impl ApiServer {
         helm.arg(Path::new(env!("CARGO_MANIFEST_DIR")).join("../helm/flamestore"));
         helm.args(["discovery.enabled=true"].iter().chain(values).flat_map(|value| ["--set", value]));
         for object in serde_saphyr::from_multiple::<Value>(&run(&mut helm, Duration::from_secs(120))).unwrap() {
-            let scope = object["metadata"]["namespace"].as_str().map(|name| format!("/namespaces/{name}"));
-            let plural = format!("{}s", object["kind"].as_str().unwrap().to_lowercase());
-            self.create(&format!("/apis/rbac.authorization.k8s.io/v1{}/{plural}", scope.unwrap_or_default()), &object);
+            self.apply(&object);
         }
     }
 

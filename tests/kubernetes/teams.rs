@@ -12,7 +12,7 @@ use self::installation::Installation;
 use self::person::Person;
 use super::api_server::ApiServer;
 use super::pods::{PodRecord, Program, ip};
-use super::{allocated, now_seconds, targets};
+use super::{allocated, now_seconds, status, targets};
 
 struct Team {
     tenant: &'static str,
@@ -144,7 +144,12 @@ fn people_see_only_the_namespaces_of_their_teams() {
         past.push(&writer, &service, "version=2", 180..END, SLOWER);
     }
     assert_eq!(push_node(&installation.profiler("writer"), &gitea, "worker"), 200);
-    assert_eq!(push_node(&installation.profiler("narrow"), &gitea, "refused"), 403);
+    assert_eq!(push_node(&installation.profiler("narrow"), &gitea, "narrow"), 200);
+    let refusals = status(&installation.client("grafana").tenant("platform"))["refusals"].clone();
+    let mut refused =
+        Vec::from_iter(refusals.as_array().unwrap().iter().map(|row| format!("{} {}", row["tenant"], row["service"])));
+    refused.sort();
+    assert_eq!(refused, [r#""platform" "bank/narrow""#, r#""platform" "shop/narrow""#]);
     for tenant in [SHOP.tenant, BANK.tenant, "platform"] {
         let reader = installation.client("grafana").tenant(tenant);
         until("a scrape", || {
@@ -153,7 +158,10 @@ fn people_see_only_the_namespaces_of_their_teams() {
                 .ok_or_else(|| format!("{:?}", targets(&reader)))
         });
     }
-    assert_eq!(services(&installation.client("grafana").tenant("platform")), json!(["other/cart", "other/worker"]));
+    assert_eq!(
+        services(&installation.client("grafana").tenant("platform")),
+        json!(["other/cart", "other/narrow", "other/worker"])
+    );
     // These stay in the tenants of their requests, so the teams must not see them.
     assert_eq!(push_node(&installation.client("writer").tenant("platform"), &gitea, "sdk"), 200);
     assert_eq!(push_node(&installation.profiler("writer").tenant("team-c"), &gitea, "proxied"), 200);
@@ -165,4 +173,12 @@ fn people_see_only_the_namespaces_of_their_teams() {
     let costs = platform.flamectl(&["top", "--by=service", "--tenant=team-a|team-b"]);
     assert!(costs.contains("shop/pay") && costs.contains("bank/pay"), "{costs}");
     assert_eq!(targets(&platform.session).len(), 3);
+
+    installation.reload_mapping("discovery: {tenants: ['oth* team-d']}");
+    let reader = installation.client("grafana").tenant("team-d");
+    until("a scrape for the new tenant", || {
+        (allocated(&reader, "{}", "main.steadily") > 0.0).then_some(()).ok_or_else(|| format!("{:?}", targets(&reader)))
+    });
+    assert_eq!(services(&reader), json!(["other/cart"]));
+    assert!(targets(&reader).iter().any(|target| target["tenant"] == "team-d"));
 }

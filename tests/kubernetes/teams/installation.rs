@@ -1,5 +1,6 @@
 //! A server with the files that the chart renders from the values of the guide.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 use std::process::Command;
@@ -29,7 +30,7 @@ pub(super) struct Installation {
     pub(super) server: Server,
     /// The configuration of the eBPF profiler.
     collector: Value,
-    _dir: TempDir,
+    dir: TempDir,
 }
 
 fn token(credential: &str) -> String {
@@ -78,14 +79,18 @@ impl Installation {
 
         let objects = render(dir.path(), gitea, application["client_id"].as_str().unwrap());
         let mut flags = api.discovery_flags();
+        let mut files = BTreeMap::<&str, Vec<String>>::new();
         for (flag, object, key) in [
             ("config", "flamestore-config", "config.yaml"),
             ("runtime-config", "flamestore-overrides", "overrides.yaml"),
+            ("runtime-config", "flamestore-overrides", "tenants.yaml"),
             ("auth", "flamestore-auth-file", "credentials.yaml"),
         ] {
             write(key, &file(&objects, object, key));
-            flags.push(format!("-{flag}.file={}", dir.path().join(key).display()));
+            files.entry(flag).or_default().push(dir.path().join(key).display().to_string());
         }
+        flags.extend(files.iter().map(|(flag, paths)| format!("-{flag}.file={}", paths.join(","))));
+        flags.push("-runtime-config.reload-period=1s".into());
         let workload = objects.iter().find(|it| it["kind"] == "StatefulSet").unwrap();
         let args = workload["spec"]["template"]["spec"]["containers"][0]["args"].as_array().unwrap();
         let external_url = args.iter().filter_map(Value::as_str).find(|arg| arg.starts_with("-api.external-url="));
@@ -94,7 +99,12 @@ impl Installation {
         let server =
             Server::start_with(&all_flags, &environment.each_ref().map(|(name, value)| (*name, value.as_str())));
         let collector = serde_saphyr::from_str(&file(&objects, "flamestore-ebpf", "config.yaml")).unwrap();
-        Installation { server, collector, _dir: dir }
+        Installation { server, collector, dir }
+    }
+
+    pub(super) fn reload_mapping(&self, text: &str) {
+        fs::write(self.dir.path().join("new"), text).unwrap();
+        fs::rename(self.dir.path().join("new"), self.dir.path().join("tenants.yaml")).unwrap();
     }
 
     pub(super) fn url(&self) -> String {
