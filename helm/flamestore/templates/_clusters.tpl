@@ -18,10 +18,15 @@
 {{- end }}
 {{- end }}
 
-{{/* Rejects the address of another server in a release that has its own. */}}
+{{/* Rejects the address of another server in a release that has its own, and wrong namespaces. An error of the schema would not name their key. */}}
 {{- define "flamestore.checkWithServer" -}}
 {{- range list "url" "existingSecret" "caSecret" }}
 {{- if get $.Values.server . }}{{ fail (printf "server.%s has no effect unless server.enabled is false" .) }}{{ end }}
+{{- end }}
+{{- range $namespace, $_ := .Values.discovery.tenants }}
+{{- if not (regexMatch `^([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?|([a-z0-9][a-z0-9-]{0,61})?\*)$` $namespace) }}
+{{- fail (printf "discovery.tenants cannot have %s: write the name of a namespace, or its start with * at the end" $namespace) }}
+{{- end }}
 {{- end }}
 {{- end }}
 
@@ -45,6 +50,9 @@
 {{- define "flamestore.clusterLabels" -}}
 {{- $labels := dict }}
 {{- range $name, $value := .Values.labels }}
+{{- if not (regexMatch "^[A-Za-z_][A-Za-z0-9_.]*$" $name) }}
+{{- fail (printf "labels cannot have %s: a name has letters, digits, `_` and dots, and starts with no digit" $name) }}
+{{- end }}
 {{- include "flamestore.checkLabel" (dict "value" "labels" "name" $name) }}
 {{- $_ := set $labels (include "flamestore.labelName" $name) (include "flamestore.text" $value) }}
 {{- end }}
