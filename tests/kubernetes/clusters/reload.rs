@@ -81,7 +81,8 @@ fn the_mapping_changes_under_load_and_each_profile_has_one_tenant() {
     thread::scope(|scope| {
         let _stop = StopOnDrop(&is_over);
         for namespace in NAMESPACES {
-            scope.spawn(|| load(namespace));
+            let load = &load;
+            scope.spawn(move || load(namespace));
         }
         probe("guide", ["team-a", "payments", "payments"]);
         upgrade(&centre, json!({"shop": "payments", "pay-*": "payments", "pay-t*": "quality"}), "pay-t* quality");
