@@ -248,6 +248,7 @@ pub const SENDERS: &[Sender] = &[
                 the search for regressions add both. On .NET 10, `alloc_samples` is scaled up to objects.",
         warm_up: WarmUp::Slow,
         has_gc_profile: true,
+        ..OTHERS
     },
     Sender {
         name: "Datadog: Go",
