@@ -75,6 +75,9 @@ impl Toolbox {
         let commits = self.caller.commits(&first.baseline, &first.comparison).await.ok().flatten();
         notes.extend(commits.map(|commits| format!("Commits of the first: {}", commits.url)));
         notes.extend(first.cause_and_line().map(|cause| format!("Cause of the first: {}", arguments.shown(&cause))));
+        notes.extend(
+            first.changed.iter().map(|changed| format!("Changed with the first: {}", arguments.shown(changed))),
+        );
         let traffic = first.traffic.iter().map(|line| arguments.shown(&line.words(str::to_owned)));
         notes.extend(traffic.map(|line| format!("Traffic of the first: {line}")));
         notes.extend(first.parts.iter().map(|parts| format!("Parts of the first: {}", arguments.shown(parts))));
@@ -134,7 +137,7 @@ fn cells(regression: &Regression, arguments: &Arguments) -> Vec<String> {
         rfc3339(regression.since_ms),
         names::word(&sample_type(&regression.profile_type)),
         names::word(&regression.program_name()),
-        names::list(regression.version.as_deref(), 1),
+        names::list(regression.version_cell(), 1),
         names::list(regression.size.as_ref().map(|size| &*size.text), 1),
         arguments.shown(&regression.function_label()) + &arguments.shown(&regression.details()),
     ]

@@ -44,7 +44,9 @@ pub use ordered_tree::OrderedTree;
 pub use origins::{
     FrameOrigin, LibraryTotals, ListedOrigin, NamesWithOrigins, TreeLabels, may_need_files, stacks_with_value,
 };
-pub use profile_merge::{BinaryLines, CodeCost, FileLines, GoPgo, PprofChunks, PprofMeta, ProfileMerge, UnnamedCode};
+pub use profile_merge::{
+    BinaryLines, CodeCost, CodePath, FileLines, GoPgo, PprofChunks, PprofMeta, ProfileMerge, UnnamedCode,
+};
 pub use samples::{SampleCollector, SampleTable, SampledProfile};
 pub use sandwich::{Half, HalfNode, Sandwich};
 pub use tree::Tree;

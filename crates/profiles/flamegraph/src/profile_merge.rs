@@ -9,6 +9,7 @@ mod cut;
 mod index;
 mod lines;
 mod marks;
+mod paths;
 mod pgo;
 mod pprof;
 mod tables;
@@ -21,6 +22,7 @@ use hashbrown::HashSet;
 
 pub use lines::{BinaryLines, FileLines};
 pub use marks::CodeCost;
+pub use paths::CodePath;
 pub use pgo::GoPgo;
 pub use pprof::{PPROF_CHUNK_BYTES, PprofChunks, PprofMeta};
 pub use unnamed::{UnnamedBinary, UnnamedCode};

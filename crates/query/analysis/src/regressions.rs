@@ -5,6 +5,7 @@
 //! evaluation. Nothing is kept between requests. The rules are in the crate `verdict`.
 
 mod changed_code;
+mod changes;
 mod deployments;
 mod deploys;
 mod describe;
@@ -114,7 +115,7 @@ impl Session {
         described
             .traffic
             .retain(|remark| !subject.is_further_measure && is_selected(&remark.version_label, &remark.version));
-        let Described { found, sufficiency, has_more_episodes, notices_error, load_change, traffic: remarks } =
+        let Described { found, young, sufficiency, has_more_episodes, notices_error, load_change, traffic: remarks } =
             described;
         let assumes_restart = found.iter().any(|(finding, _)| finding.leak().is_some_and(|leak| leak.assumes_restart));
         let all_have_requests = load_change.is_none() && found.iter().all(|(_, one)| one.requests.is_some());
@@ -133,6 +134,7 @@ impl Session {
         let ExaminationResult { status, reason, traffic } = Examination {
             method: history.measure().method,
             sufficiency,
+            young_step: young.first(),
             has_unread_profiles: self.has_missed_data(),
             has_cut_stacks: self.report.completeness().lacks(&flamestore_model::Missing::Stacks),
             has_refused_profiles: has_refusals,

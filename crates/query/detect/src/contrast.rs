@@ -171,7 +171,8 @@ impl Contrast {
     }
 
     fn is_of_deploy(&self) -> bool {
-        self.windows.before.scope.version != self.windows.after.scope.version
+        let Sides { before, after } = &self.windows;
+        before.scope.version != after.scope.version || before.span_from_ms != after.span_from_ms
     }
 
     pub(crate) fn certain_suspects(&self) -> impl Iterator<Item = &Suspect> {

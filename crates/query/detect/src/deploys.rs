@@ -11,9 +11,12 @@
 //!   before                  [             ]
 //!   after                          [             ]
 //! ```
+//!
+//! The [replacement](replacements) of all instances without a new version is a deploy too. It is called a *restart*.
 
 mod attribution;
 mod duration;
+pub(crate) mod replacements;
 mod warm_up;
 
 use flamestore_compare::Sides;
@@ -27,8 +30,11 @@ use crate::function_shares::Key;
 use crate::grid::Grid;
 use crate::history::{History, HistoryScope};
 use crate::reader::Reader;
+use crate::steps;
 use crate::window::{SIDE_MS, Window, Windows};
+pub(crate) use attribution::MIN_EARLY_CHANGE;
 use attribution::{belongs_to_version, is_restored_by_rollback, is_taken_over};
+use replacements::Restart;
 
 /// Maximum number of deploys that are compared. The latest ones are.
 pub const MAX_DEPLOYS: usize = 150;
@@ -36,11 +42,27 @@ pub const MAX_DEPLOYS: usize = 150;
 /// the samples of its start.
 pub(crate) const MIN_AGE_MS: i64 = 5 * MINUTE_MS;
 
-/// The replacement of one version by another.
+/// The instances that a deploy replaces, and the new ones.
+#[derive(Debug, Clone)]
+struct Succession {
+    /// The indexes of both spans in the fleet. They are equal for a restart.
+    indexes: Sides<usize>,
+    /// For a restart, the parts of that span.
+    parts: Option<Sides<VersionSpan>>,
+}
+
+#[derive(Debug)]
+pub(crate) struct Deploys {
+    /// Those with enough data, by their time.
+    pub(crate) compared: Vec<Deploy>,
+    /// One still runs, and is too young for a comparison or is still warming up.
+    pub(crate) has_young: bool,
+}
+
+/// The replacement of one version by another, or a restart.
 #[derive(Debug)]
 pub(crate) struct Deploy {
-    /// The indexes of both spans in the fleet.
-    indexes: Sides<usize>,
+    succession: Succession,
     /// Its suspects are only those that came with the version.
     pub(crate) contrast: Contrast,
     /// It also had a certain suspect that did not come with the version.
@@ -52,27 +74,61 @@ pub(crate) struct Deploy {
 /// A deploy at which the load or the cost of an instance has changed a lot. That can hide a regression.
 #[derive(Debug, Clone, PartialEq)]
 pub struct LoadChange {
-    pub version: String,
-    /// Relative to an instance of the version before.
+    /// `None` for a restart.
+    pub version: Option<String>,
+    /// Relative to an instance before it.
     pub change: f64,
     pub scopes: Sides<HistoryScope>,
 }
 
-/// Returns the deploys that have enough data, by their time.
+/// Compares the latest deploys.
 pub(crate) async fn compare<H: History>(
     reader: &mut Reader<'_, H>,
     windows: Windows<'_>,
     grid: &Grid,
-) -> Result<Vec<Deploy>, H::Error> {
+) -> Result<Deploys, H::Error> {
     let fleet = windows.fleet;
-    let mut deploys = Vec::new();
+    let mut deploys = Deploys { compared: Vec::new(), has_young: false };
+    for succession in successions(reader.history, fleet).await? {
+        let deploy = compare_spans(reader, windows, grid, &succession).await?;
+        let is_judged = deploy.as_ref().is_some_and(|it| it.contrast.has_samples() && !it.contrast.is_warming_up);
+        deploys.has_young |= !is_judged && succession.awaits_verdict(fleet);
+        deploys.compared.extend(deploy);
+    }
+    Ok(deploys)
+}
+
+/// Returns the latest new versions, and as many of the latest restarts as [`MAX_DEPLOYS`] leaves room for, by their time.
+async fn successions<H: History>(history: &H, fleet: &Fleet) -> Result<Vec<Succession>, H::Error> {
+    let mut all = Vec::new();
     for new in fleet.spans.len().saturating_sub(MAX_DEPLOYS)..fleet.spans.len() {
         let Some(old) = fleet.predecessor(&fleet.spans[new]) else { continue };
         if !both_run_from_start(fleet, &fleet.spans[old], &fleet.spans[new]) {
-            deploys.extend(compare_spans(reader, windows, grid, Sides { before: old, after: new }).await?);
+            all.push(Succession { indexes: Sides { before: old, after: new }, parts: None });
         }
     }
-    Ok(deploys)
+    let restarts = replacements::restarts(history, fleet).await?;
+    for Restart { index, parts } in restarts.into_iter().rev().take(MAX_DEPLOYS - all.len()) {
+        all.push(Succession { indexes: Sides { before: index, after: index }, parts: Some(parts) });
+    }
+    all.sort_by_key(|one| one.spans(fleet).after.from_ms);
+    Ok(all)
+}
+
+impl Succession {
+    fn spans<'a>(&'a self, fleet: &'a Fleet) -> Sides<&'a VersionSpan> {
+        match &self.parts {
+            Some(parts) => parts.as_ref(),
+            None => self.indexes.map(|index| &fleet.spans[index]),
+        }
+    }
+
+    /// Returns whether its new instances are young and still run. A rollback goes to a version that is known.
+    fn awaits_verdict(&self, fleet: &Fleet) -> bool {
+        let Sides { before: old, after: new } = self.spans(fleet);
+        let is_new = self.parts.is_some() || !fleet.is_rollback(new, old);
+        is_new && !fleet.continues_after(new.until_ms) && new.until_ms - new.from_ms < steps::MIN_AGE_MS
+    }
 }
 
 /// Returns the regressions that came with some deploys.
@@ -111,13 +167,13 @@ async fn compare_spans<H: History>(
     reader: &mut Reader<'_, H>,
     windows: Windows<'_>,
     grid: &Grid,
-    indexes: Sides<usize>,
+    succession: &Succession,
 ) -> Result<Option<Deploy>, H::Error> {
-    let start_ms = windows.fleet.spans[indexes.after].from_ms;
-    let Some(first) = compare_from(reader, windows, grid, indexes, start_ms).await? else { return Ok(None) };
+    let start_ms = succession.spans(windows.fleet).after.from_ms;
+    let Some(first) = compare_from(reader, windows, grid, succession, start_ms).await? else { return Ok(None) };
     if first.contrast.certain_suspects().next().is_none()
         && let Some(promoted_ms) = time_of_promotion(windows.fleet, &first)
-        && let Some(promoted) = compare_from(reader, windows, grid, indexes, promoted_ms).await?
+        && let Some(promoted) = compare_from(reader, windows, grid, succession, promoted_ms).await?
         && (first.contrast.suspects.is_empty() || !promoted.contrast.suspects.is_empty())
     {
         return Ok(Some(promoted));
@@ -130,17 +186,17 @@ async fn compare_from<H: History>(
     reader: &mut Reader<'_, H>,
     windows: Windows<'_>,
     grid: &Grid,
-    indexes: Sides<usize>,
+    succession: &Succession,
     start_ms: i64,
 ) -> Result<Option<Deploy>, H::Error> {
     let fleet = windows.fleet;
-    let spans = indexes.map(|index| &fleet.spans[index]);
+    let spans = succession.spans(fleet);
     let first = windows_from(windows, spans, start_ms);
     if first.after.load.covered_ms < first.before.load.covered_ms.min(MIN_AGE_MS as f64) {
         return Ok(None);
     }
     let contrast = warm_up::contrast(reader, windows, grid, spans, first).await?;
-    let mut deploy = Deploy { indexes, contrast, has_other_change: false, taken_over: 0.0 };
+    let mut deploy = Deploy { succession: succession.clone(), contrast, has_other_change: false, taken_over: 0.0 };
     for suspect in std::mem::take(&mut deploy.contrast.suspects) {
         if is_taken_over(reader, fleet, &deploy, &suspect).await? {
             deploy.taken_over += suspect.change;
@@ -175,8 +231,21 @@ fn time_of_promotion(fleet: &Fleet, deploy: &Deploy) -> Option<i64> {
 }
 
 impl Deploy {
-    pub(crate) fn spans<'a>(&self, fleet: &'a Fleet) -> Sides<&'a VersionSpan> {
-        self.indexes.map(|index| &fleet.spans[index])
+    pub(crate) fn spans<'a>(&'a self, fleet: &'a Fleet) -> Sides<&'a VersionSpan> {
+        self.succession.spans(fleet)
+    }
+
+    pub(crate) fn is_restart(&self) -> bool {
+        self.succession.parts.is_some()
+    }
+
+    /// Adds the versions to a finding, or that it came with a restart.
+    pub(crate) fn attribute(&self, fleet: &Fleet, found: Finding) -> Finding {
+        if self.is_restart() {
+            return Finding { is_restart: true, ..found };
+        }
+        let Sides { before: old, after: new } = self.spans(fleet);
+        Finding { version: new.name(), previous_version: new.name().and(old.name()), ..found }
     }
 
     /// Returns the part that its causes, and the work that it has taken over, add to the cost of an instance.
@@ -206,7 +275,7 @@ impl Deploy {
     /// The whole cost of an instance is asked first, because at a very low load the unchanged stacks are those of the
     /// background. A fall of the unchanged stacks counts too, because a slower function can make up for it.
     pub(crate) fn load_change(&self, fleet: &Fleet) -> Option<LoadChange> {
-        let version = self.spans(fleet).after.name()?;
+        let version = if self.is_restart() { None } else { Some(self.spans(fleet).after.name()?) };
         if self.contrast.is_warming_up || !self.contrast.has_samples() {
             return None;
         }

@@ -2,7 +2,7 @@
 //!
 //! | [`Method`] | for example | regressions | notices |
 //! |---|---|---|---|
-//! | `Shares` | CPU time | [`deploys`], [`steps`] | uncertain suspects, episodes, a creep |
+//! | `Shares` | CPU time | [`deploys`] and restarts, [`steps`] | uncertain suspects, episodes, a creep |
 //! | `Locks` | mutex delay | [`locks`] | |
 //! | `Waiting` | wall time | episodes of [`waiting`] | |
 //! | `Growth` | the live heap | [`growth`] | |
@@ -10,14 +10,15 @@
 //! Findings of the same cause are then joined, and work of the runtime becomes an effect of its cause.
 
 use flamestore_model::time::{DAY_MS, HOUR_MS, MINUTE_MS};
-use flamestore_report::regressions::RegressionKind;
+use flamestore_report::regressions::{RegressionKind, SAME_START_MS};
 use serde::{Deserialize, Serialize};
 
 use crate::amounts::episodes::Episodes;
 use crate::amounts::{self, creep, locks, shares, waiting};
 use crate::change_point::MIN_DURATION_MS;
 use crate::contrast::MIN_SAMPLES;
-use crate::deploys::{Deploy, LoadChange};
+use crate::deploys::replacements::has_turnover;
+use crate::deploys::{Deploy, Deploys, LoadChange};
 use crate::effects::with_effects;
 use crate::finding::{Evidence, Finding};
 use crate::fleet::Fleet;
@@ -40,6 +41,8 @@ pub struct Detection<E> {
     pub regressions: Vec<Finding>,
     /// The findings that are [notices](Finding::is_notice).
     pub notices: Vec<Finding>,
+    /// The steps that hold at the end of the range, and are too young to be judged. The most expensive one is first.
+    pub young: Vec<Finding>,
     pub sufficiency: Sufficiency,
     /// Not all episodes were examined.
     pub has_more_episodes: bool,
@@ -57,6 +60,7 @@ impl<E> Detection<E> {
         Detection {
             regressions,
             notices: Vec::new(),
+            young: Vec::new(),
             sufficiency,
             has_more_episodes: false,
             notices_error: None,
@@ -82,6 +86,8 @@ pub enum Sufficiency {
     /// There is no baseline yet.
     TooShort,
     TooFewSamples,
+    /// The instances of the latest deploy or restart have not run long enough.
+    YoungDeploy,
 }
 
 /// Returns the findings that were in effect at some time of a range. They may have begun up to [`BASELINE_MS`] before
@@ -107,10 +113,18 @@ pub async fn detect<H: History>(
     };
     detection.regressions = with_effects(select(joined(detection.regressions), measure.method, from_ms));
     detection.notices = select(detection.notices, measure.method, from_ms);
-    if !detection.regressions.is_empty() {
+    detection.young = select(joined(detection.young), measure.method, from_ms);
+    detection.young.retain(|young| !detection.regressions.iter().any(|known| is_part_of(young, known)));
+    if !detection.regressions.is_empty() && detection.sufficiency != Sufficiency::YoungDeploy {
         detection.sufficiency = Sufficiency::Enough;
     }
     Ok(detection)
+}
+
+/// Returns whether a young step only repeats an open finding, as the end of a rollout does.
+fn is_part_of(young: &Finding, known: &Finding) -> bool {
+    let starts_together = young.since_ms.abs_diff(known.since_ms) <= SAME_START_MS;
+    known.ended_ms.is_none() && (is_repeated_by(known, young) || (starts_together && known.place() == young.place()))
 }
 
 /// Reads a range and its baseline. Returns `None` if the range has no data.
@@ -162,15 +176,21 @@ async fn of_shares<H: History>(
     from_ms: i64,
 ) -> Result<Detection<H::Error>, H::Error> {
     // Without a deploy, only a step can be found, and none is old enough yet.
-    if fleet.spans.len() < 2 && fleet.whole.until_ms - fleet.whole.from_ms < steps::MIN_AGE_MS {
+    let may_have_deploy = fleet.spans.len() > 1 || fleet.spans.iter().any(|span| has_turnover(reader.history, span));
+    if !may_have_deploy && fleet.whole.until_ms - fleet.whole.from_ms < steps::MIN_AGE_MS {
         return Ok(Detection::of(Vec::new(), Sufficiency::TooShort));
     }
     let grid = Grid::read(reader, fleet).await?;
     let windows = Windows::new(fleet, &grid);
-    let deploys = deploys::compare(reader, windows, &grid).await?;
+    let Deploys { compared: deploys, has_young } = deploys::compare(reader, windows, &grid).await?;
     let mut found = deploys::regressions(reader, fleet, &grid, &deploys).await?;
-    found.extend(steps::regressions(reader, windows, &grid, &deploys).await?);
-    let mut detection = Detection::of(Vec::new(), sufficiency_of_shares(fleet, &grid, &deploys));
+    let steps = steps::find(reader, windows, &grid, &deploys).await?;
+    found.extend(steps.lasting);
+    let sufficiency = match sufficiency_of_shares(fleet, &grid, &deploys) {
+        Sufficiency::Enough if has_young => Sufficiency::YoungDeploy,
+        other => other,
+    };
+    let mut detection = Detection { young: steps.young, ..Detection::of(Vec::new(), sufficiency) };
     match episodes_and_creeps(reader, fleet, &grid, from_ms, &found).await {
         Ok(notices) => {
             detection.notices = notices.found;

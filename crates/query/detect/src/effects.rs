@@ -87,7 +87,7 @@ fn add_effect(cause: &mut Finding, effect: RuntimeEffect) {
 fn is_warm_up(found: &Finding) -> bool {
     let is_young = WarmUp::Slow.dominates(found.scopes.after.until_ms - found.since_ms);
     let lasts = found.change >= MIN_COMPILATION && !is_young;
-    found.work() == Some(RuntimeWork::Compilation) && found.version.is_some() && !lasts
+    found.work() == Some(RuntimeWork::Compilation) && (found.version.is_some() || found.is_restart) && !lasts
 }
 
 #[cfg(test)]

@@ -27,9 +27,11 @@ pub struct Finding {
     pub caller: Option<String>,
     /// The function of a library that the own code calls, or the own helper in which it waits.
     pub call: Option<String>,
-    /// The version with which it began, if it began with a deploy.
+    /// The version with which it began, if that was new.
     pub version: Option<String>,
     pub previous_version: Option<String>,
+    /// It began with the replacement of all instances, without a new version.
+    pub is_restart: bool,
     pub since_ms: i64,
     /// The time of a rollback or fix. A gap in the data ends nothing.
     pub ended_ms: Option<i64>,
@@ -100,6 +102,7 @@ impl Finding {
         match (&self.evidence, &self.version) {
             (Evidence::Leak(_), _) => RegressionKind::Growth,
             (_, Some(_)) => RegressionKind::Deploy,
+            (_, None) if self.is_restart => RegressionKind::Deploy,
             (_, None) => RegressionKind::Change,
         }
     }
@@ -180,6 +183,9 @@ impl Finding {
     /// Without a deploy, the runtime's own threads change with the load, as a scheduler that wakes idle threads more
     /// often.
     fn is_step_of_scheduler(&self) -> bool {
-        self.version.is_none() && self.work().is_none() && self.caller.is_none() && is_of_runtime(&self.function)
+        self.kind() == RegressionKind::Change
+            && self.work().is_none()
+            && self.caller.is_none()
+            && is_of_runtime(&self.function)
     }
 }

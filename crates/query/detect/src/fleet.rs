@@ -155,6 +155,14 @@ impl Fleet {
         Load { centre_ms: if load.value > 0.0 { load.centre_ms / load.value } else { from_ms as f64 }, ..load }
     }
 
+    /// Returns the part of a span in a time range, if that has data.
+    pub(crate) fn part_of_span(&self, span: &VersionSpan, from_ms: i64, until_ms: i64) -> Option<VersionSpan> {
+        let overlaps = |point: &&LoadPoint| point.time_ms + self.step_ms > from_ms && point.time_ms < until_ms;
+        let points = Vec::from_iter(span.points.iter().filter(overlaps).copied());
+        let has_data = from_ms < until_ms && !points.is_empty();
+        has_data.then(|| VersionSpan { version: span.version.clone(), from_ms, until_ms, points })
+    }
+
     /// Returns the end of the data before a time.
     pub(crate) fn last_before(&self, time_ms: i64) -> Option<i64> {
         let before = self.whole.points.partition_point(|point| point.time_ms < time_ms);

@@ -41,6 +41,12 @@ pub trait History: Sync {
         }
     }
 
+    /// Returns how many processes have run a version, or an upper bound. It needs no read. It is 0 if no label is known to
+    /// name processes, and the search then sees no restarts.
+    fn count_processes(&self, _version: &str) -> usize {
+        0
+    }
+
     /// Returns the instances of each scope, or none if no label names them.
     fn instances(
         &self,

@@ -69,3 +69,4 @@ pub use history::{
 };
 pub use pre_check::PreCheck;
 pub use recheck::{Recheck, recheck};
+pub use steps::MIN_AGE_MS as MIN_AGE_OF_STEP_MS;

@@ -6,13 +6,14 @@
 //!
 //! | [`Method`] | an analysis is due if |
 //! |---|---|
-//! | `Shares` | a young version differs from its predecessor ([`versions`]), or a function stays above its usual share ([`shares`]) |
+//! | `Shares` | a young version or restart differs from the instances before it ([`versions`], [`restarts`]), or a function stays above its usual share ([`shares`]) |
 //! | `Locks` | the total has stayed clearly above its lowest level |
 //! | `Waiting` | a function waits much longer than in the window before ([`waiting`]) |
 //! | `Growth` | the level of the mean or the largest instance has grown ([`growth`]) |
 
 mod growth;
 mod remembered;
+mod restarts;
 mod shares;
 mod versions;
 mod waiting;
@@ -28,6 +29,7 @@ use crate::history::{History, HistoryScope, Method, ValueMeaning};
 use crate::statistics::CLEAR_SCORE;
 use crate::steps;
 use growth::GrowthCheck;
+use restarts::RestartCheck;
 use shares::SharesCheck;
 use versions::VersionsCheck;
 use waiting::WaitingCheck;
@@ -49,6 +51,7 @@ pub struct PreCheck {
     /// The time of the last analysis.
     analysed_ms: i64,
     versions: VersionsCheck,
+    restart: RestartCheck,
     #[serde(flatten)]
     shares: SharesCheck,
     /// The lowest lasting wait for locks since it last rose.
@@ -99,7 +102,9 @@ impl PreCheck {
         let is_suspect = match measure.method {
             Method::Shares { min_change } => {
                 let has_slower_version = next.versions.advance(history, measure, min_change, &fleet, until_ms).await?;
-                next.shares.advance(history, measure, min_change, until_ms).await? || has_slower_version
+                let has_slower_restart = next.restart.advance(history, measure, min_change, &fleet, until_ms).await?;
+                let has_risen_share = next.shares.advance(history, measure, min_change, until_ms).await?;
+                has_slower_version || has_slower_restart || has_risen_share
             }
             Method::Locks => next.waits_longer_for_locks(&fleet, measure),
             Method::Waiting => next.waiting.advance(history, measure, &fleet, until_ms).await?,

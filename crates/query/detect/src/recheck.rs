@@ -112,7 +112,10 @@ impl<'a, H: History> Recent<'a, H> {
     }
 
     async fn share_in(&self, span: &VersionSpan, known: &Finding) -> Result<Share, H::Error> {
-        let shares = shares_of(self.history, self.measure, span.scope(self.scope.from_ms, self.scope.until_ms)).await?;
+        // The instances before a young restart have the same version.
+        let restarted_ms = if known.is_restart { known.scopes.after.from_ms } else { i64::MIN };
+        let scope = span.scope(self.scope.from_ms.max(restarted_ms), self.scope.until_ms);
+        let shares = shares_of(self.history, self.measure, scope).await?;
         Ok(shares.share(&[Key::total(&known.function_label())]))
     }
 

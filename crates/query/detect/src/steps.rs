@@ -4,7 +4,7 @@
 //! 2. The time of each rise is located to some minutes, the clearest rise first.
 //! 3. A [`Contrast`] compares the profiles before and after that time, within one version.
 //! 4. A suspect is a finding unless it is a spike, a daily job, the end of a dip, the work of each morning or a new
-//!    name.
+//!    name. Until it has lasted for [`MIN_AGE_MS`], it can still be a spike, and is only a *young* step.
 //!
 //! One step raises the shares of a function, of its callers and of its callees. The first contrast shows all of these
 //! rises, so the others need none of their own.
@@ -22,11 +22,12 @@ use crate::fleet::{Fleet, VersionSpan};
 use crate::function_shares::Key;
 use crate::grid::Grid;
 use crate::history::{History, HistoryScope};
+use crate::pre_check::WINDOW_MS;
 use crate::reader::Reader;
 use crate::suspect::Suspect;
 use crate::timeline::Timeline;
 use crate::window::{Window, Windows};
-use rises::{ShareRise, lasting_rises};
+use rises::{ShareRise, lasting_rises, young_rises};
 
 /// Maximum number of rises that are located.
 const MAX_LOCATED: usize = 40;
@@ -38,21 +39,32 @@ const MAX_LOCATED_TOGETHER: usize = 8;
 /// A rise that still holds is a regression at this age. A spike or a job of 30 minutes is at most a notice.
 pub(crate) const MIN_AGE_MS: i64 = 45 * MINUTE_MS;
 
-pub(crate) async fn regressions<H: History>(
+#[derive(Default)]
+pub(crate) struct Steps {
+    pub(crate) lasting: Vec<Finding>,
+    /// They hold at the end of the data, and are too young to be judged.
+    pub(crate) young: Vec<Finding>,
+}
+
+pub(crate) async fn find<H: History>(
     reader: &mut Reader<'_, H>,
     windows: Windows<'_>,
     grid: &Grid,
     deploys: &[Deploy],
-) -> Result<Vec<Finding>, H::Error> {
+) -> Result<Steps, H::Error> {
     let fleet = windows.fleet;
     let mut rises = Vec::from_iter(grid.keys(MIN_CAUSE).into_iter().flat_map(|key| lasting_rises(grid, key)));
-    rises.retain(|rise| !deploys.iter().any(|deploy| deploy.explains_rise(fleet, rise.key, &rise.scope, rise.size())));
+    rises.retain(|rise| !is_of_deploy(fleet, deploys, rise));
     rises.sort_by(|a, b| b.score.total_cmp(&a.score));
+    let latest = reader.cells(vec![latest_minutes(fleet)]).await?;
+    let mut latest_rises = Vec::from_iter(latest.iter().flat_map(|cell| young_rises(grid, cell)));
+    latest_rises.retain(|rise| !is_of_deploy(fleet, deploys, rise));
+    latest_rises.truncate(MAX_LOCATED_TOGETHER);
 
     let mut contrasts: Vec<Contrast> = Vec::new();
     let mut located = 0;
-    let mut found = Vec::new();
-    for rise in with_crowded_last(&rises) {
+    let mut found = Steps::default();
+    for rise in with_crowded_last(&rises).into_iter().chain(&latest_rises) {
         if contrasts.iter().any(|contrast| shows(contrast, rise)) {
             continue;
         }
@@ -67,11 +79,22 @@ pub(crate) async fn regressions<H: History>(
         }
         let contrast = Contrast::read(reader, grid, sides).await?;
         for suspect in &contrast.suspects {
-            found.extend(confirm(reader, fleet, grid, &contrast, suspect).await?);
+            match confirm(reader, fleet, grid, &contrast, suspect).await? {
+                Some(step) if age_ms(fleet, step.since_ms) < MIN_AGE_MS => found.young.push(step),
+                step => found.lasting.extend(step),
+            }
         }
         contrasts.push(contrast);
     }
     Ok(found)
+}
+
+fn latest_minutes(fleet: &Fleet) -> HistoryScope {
+    HistoryScope::all(fleet.whole.until_ms - WINDOW_MS, fleet.whole.until_ms)
+}
+
+fn is_of_deploy(fleet: &Fleet, deploys: &[Deploy], rise: &ShareRise) -> bool {
+    deploys.iter().any(|deploy| deploy.explains_rise(fleet, rise.key, &rise.scope, rise.size()))
 }
 
 /// Keeps the order of some rises, except that those beyond [`MAX_LOCATED_TOGETHER`] at one time come last.
@@ -126,7 +149,8 @@ async fn confirm<H: History>(
     // The time of the contrast was found for another key, which may have risen a little earlier or later.
     let both_sides = after.scope.during(before.scope.from_ms, after.scope.until_ms);
     let since_ms = locate_change(reader, both_sides, &suspect.keys, suspect.levels).await?;
-    if age_ms(fleet, since_ms) < MIN_AGE_MS
+    let is_young = age_ms(fleet, since_ms) < MIN_AGE_MS;
+    if (is_young && timeline.has_risen_twice_before(since_ms - timeline.step_ms, suspect.levels))
         || timeline.is_daily(since_ms, suspect.levels, 0)
         || ends_dip(&timeline, since_ms, suspect)
         || may_be_work_of_each_morning(fleet, &timeline, since_ms, suspect)
@@ -181,7 +205,7 @@ async fn time_of_end<H: History>(
         return Ok(None);
     }
     // A job may have ended a few minutes ago, which the grid is too coarse to show.
-    let latest = reader.shares(&HistoryScope::all(end_of_data_ms - MIN_AGE_MS / 3, end_of_data_ms)).await?;
+    let latest = reader.shares(&latest_minutes(fleet)).await?;
     let has_recovered = suspect.progress(latest.share(&suspect.keys).value) < RECOVERED_PART;
     Ok(has_recovered.then_some(end_of_data_ms))
 }

@@ -39,15 +39,14 @@ fn candidate(fleet: &Fleet, deploy: &Deploy, is_latest: bool) -> Option<Finding>
     let has_grown = possible_change.is_finite()
         && possible_change >= MIN_GROWTH
         && possible_change.ln_1p() >= CLEAR_SCORE * sampling_error;
-    if !has_grown || contrast.is_warming_up || load.covered_ms < LASTING_MS as f64 || fleet.is_rollback(new, old) {
+    let is_new = deploy.is_restart() || (new.name().is_some() && !fleet.is_rollback(new, old));
+    if !has_grown || !is_new || contrast.is_warming_up || load.covered_ms < LASTING_MS as f64 {
         return None;
     }
     let all = fleet.load_of_all(&contrast.windows.after.scope);
     let count = |instances: f64| (instances.round() as u32).max(1);
-    Some(Finding {
+    let found = Finding {
         function: ALL_FUNCTIONS.to_owned(),
-        version: Some(new.name()?),
-        previous_version: old.name(),
         since_ms: new.from_ms,
         ended_ms: fleet.as_end(new.until_ms),
         shares: Sides {
@@ -60,5 +59,6 @@ fn candidate(fleet: &Fleet, deploy: &Deploy, is_latest: bool) -> Option<Finding>
         scopes: contrast.scopes(),
         evidence: Evidence::AllRequests,
         ..Finding::default()
-    })
+    };
+    Some(deploy.attribute(fleet, found))
 }

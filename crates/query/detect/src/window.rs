@@ -21,6 +21,8 @@ const LONGEST_SIDE_MS: i64 = 4 * HOUR_MS;
 pub(crate) struct Window {
     pub(crate) scope: HistoryScope,
     pub(crate) load: Load,
+    /// The start of its span. The sides of a restart have one version, and differ in this.
+    pub(crate) span_from_ms: i64,
 }
 
 #[derive(Clone, Copy)]
@@ -54,7 +56,7 @@ impl<'a> Windows<'a> {
 
     pub(crate) fn of(&self, span: &VersionSpan, from_ms: i64, until_ms: i64) -> Window {
         let scope = span.scope(from_ms, until_ms);
-        Window { load: self.fleet.load(span, scope.from_ms, scope.until_ms), scope }
+        Window { load: self.fleet.load(span, scope.from_ms, scope.until_ms), scope, span_from_ms: span.from_ms }
     }
 
     /// Lengthens a window from a fixed time until it has enough data, or reaches the start or the end of its span.

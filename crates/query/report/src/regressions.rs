@@ -1,5 +1,6 @@
 //! The response of `/api/v1/regressions`.
 
+mod changes;
 mod deployment;
 mod incident;
 mod namesakes;
@@ -20,6 +21,7 @@ use serde::{Deserialize, Serialize};
 use crate::gate::RolloutResult;
 use crate::model_schemas::variants;
 use crate::traffic::{TrafficChange, TrafficLine};
+pub use changes::{ObservedChange, ObservedChangeKind};
 pub use deployment::Deployment;
 pub use incident::{FindingAcceptance, link_causes};
 pub use relation::{FindingIdentity, Relation, SAME_START_MS};
@@ -217,12 +219,21 @@ pub struct Regression {
     /// it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub effects: Vec<RuntimeEffect>,
-    /// The version that brought the regression. It is absent if no deploy did.
+    /// The version that brought the regression. It is absent if no new version did.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub version: Option<String>,
     /// The version before it, if a deploy brought the regression.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub previous_version: Option<String>,
+    /// The regression came with the replacement of all instances, without a new version. Its `kind` is `deploy`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_restart: bool,
+    /// The libraries, runtimes, labels and revisions that [differ](findings.md#what-changed) between its sides.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub changes: Vec<ObservedChange>,
+    /// `changes` in words, such as `go-yaml 1.9.2 → 1.9.5, revision v1 → v2`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub changed: Option<String>,
     /// The label that names the versions of the service.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub version_label: Option<String>,
@@ -470,7 +481,7 @@ impl Regression {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum RegressionKind {
-    /// A version needs more than the one before it.
+    /// A version needs more than the one before it, or the instances after a restart more than those before.
     Deploy,
     /// A function needs more since some time, without a deploy.
     #[default]
@@ -549,7 +560,7 @@ impl ServiceCheck {
 #[serde(rename_all = "kebab-case")]
 pub enum CheckStatus {
     Examined,
-    /// There is too little data for a statement, or requests cost more at another traffic.
+    /// There is too little data for a statement, a change is too young, or requests cost more at another traffic.
     Insufficient,
     /// Some data could not be read, or some profiles were refused.
     Partial,

@@ -26,6 +26,11 @@ impl Regression {
         if self.is_notice && self.state == RegressionState::Open { "notice" } else { self.state.word() }
     }
 
+    /// Returns the version for a table, or that the finding came with a restart.
+    pub fn version_cell(&self) -> Option<&str> {
+        self.version.as_deref().or(self.is_restart.then_some("(restart)"))
+    }
+
     /// Formats an increase in the unit of the cost, such as `+3.20 cores` or `+1.00 MiB/s`.
     pub fn increase(&self, value: f64) -> String {
         format!("+{}", self.amount(value))

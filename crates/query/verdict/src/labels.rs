@@ -37,6 +37,24 @@ pub fn instance_label(series: &[LabelSet], except: &[String]) -> Option<String> 
     values.into_iter().max_by_key(|(_, values)| values.len()).map(|(name, _)| name.to_owned())
 }
 
+/// Returns the number of processes that each version has had. It is empty unless the label of the instances is known to name
+/// processes.
+pub fn processes_by_version(
+    series: &[LabelSet],
+    version_label: Option<&str>,
+    instance_label: Option<&str>,
+) -> BTreeMap<String, usize> {
+    let Some(instance_label) = instance_label.filter(|label| PROCESS_LABELS.contains(label)) else {
+        return BTreeMap::new();
+    };
+    let mut names: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
+    for set in series {
+        let version = version_label.and_then(|label| value_of(set, label)).unwrap_or_default();
+        names.entry(version).or_default().extend(value_of(set, instance_label));
+    }
+    names.into_iter().map(|(version, names)| (version.to_owned(), names.len())).collect()
+}
+
 /// Returns whether the label of the groups divides the samples of each process, so that the groups are no instances.
 pub fn splits_processes(quantities: &Quantities) -> bool {
     let seconds: f64 = quantities.groups.iter().map(|group| group.summary.profiled_seconds).sum();

@@ -46,6 +46,9 @@ pub(super) fn write(
         if let (Some(size), Some(cause)) = (&regression.size, regression.cause_and_line()) {
             writeln!(out, "  {}: {}", plain(&size.text), plain(&cause))?;
         }
+        if let Some(changed) = &regression.changed {
+            writeln!(out, "  changed: {}", plain(changed))?;
+        }
         let traffic = regression.traffic.iter().map(|line| line.words(str::to_owned));
         for line in traffic.chain(regression.parts.clone()).chain(regression.notice_sentence()) {
             writeln!(out, "  {}", plain(&line))?;
@@ -99,7 +102,7 @@ fn row(regression: &Regression, all: &[Regression]) -> [String; 9] {
         format!("{}/{}", instances.affected, instances.total),
         times::shown(regression.since_ms),
         plain(&regression.program_name()),
-        plain(regression.version.as_deref().unwrap_or("-")),
+        plain(regression.version_cell().unwrap_or("-")),
         plain(&(regression.function_label() + &regression.details())),
     ]
 }

@@ -10,7 +10,8 @@ import { countOf } from '../state/chart';
 import { utc } from '../state/session';
 import { isOpenRegression } from './words';
 
-function describeOnset({ kind, version = '', previousVersion, growthPerHour, unit }: Regression): string {
+function describeOnset({ kind, version = '', previousVersion, isRestart, growthPerHour, unit }: Regression): string {
+  if (isRestart) return 'a restart of all instances, without a new version';
   if (kind === 'deploy') return previousVersion ? `${previousVersion} → ${version}` : version;
   if (kind !== 'growth') return 'without a deploy';
   return growthPerHour === undefined ? 'keeps growing' : `grows by ${formatValue(growthPerHour, unit)}/h per instance`;

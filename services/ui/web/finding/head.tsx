@@ -31,7 +31,7 @@ interface Props {
 
 /** The answer: one sentence with one size, then the line, the parts of the size and the remedy. `children` are its actions. */
 export function FindingHead({ regression, others, children }: Props) {
-  const { topic, sinceMs, headline, cause, traffic, parts, remedy } = regression;
+  const { topic, sinceMs, headline, cause, changed, traffic, parts, remedy } = regression;
   return (
     <header class="card finding-head">
       <div>
@@ -43,6 +43,11 @@ export function FindingHead({ regression, others, children }: Props) {
       </div>
       <h1>{headline}</h1>
       {cause && <p class="cause">{describeCause(regression)}</p>}
+      {changed && (
+        <p class="parts">
+          <b>Changed:</b> {changed}
+        </p>
+      )}
       {traffic && (
         <p class="parts">
           <Traffic lines={traffic} />

@@ -61,7 +61,7 @@ impl BinaryLines {
 }
 
 /// The position of the frames of a function, as far as their locations do not have it.
-struct Position<'a> {
+pub(super) struct Position<'a> {
     file: Cow<'a, str>,
     line: i64,
     start_line: i64,
@@ -159,7 +159,7 @@ impl ProfileMerge {
 }
 
 /// Returns `None` if the function is not the one with the asked name.
-fn position<'a>(
+pub(super) fn position<'a>(
     tables: &'a Tables,
     function: &Function,
     asked_name: &str,
@@ -188,7 +188,7 @@ fn position<'a>(
     Some(Position { file, line: named.map_or(0, |named| named.line), start_line: function.start_line })
 }
 
-fn source_file<'a>(tables: &'a Tables, function: &Function) -> Cow<'a, str> {
+pub(super) fn source_file<'a>(tables: &'a Tables, function: &Function) -> Cow<'a, str> {
     let name = tables.strings.get(function.name);
     let file = tables.strings.get(function.filename);
     match NamedPosition::parse(name) {

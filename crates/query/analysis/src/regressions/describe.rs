@@ -63,6 +63,7 @@ impl StoredHistory<'_> {
                 .collect(),
             version: named(&found.version),
             previous_version: named(&found.previous_version),
+            is_restart: found.is_restart,
             version_label: self.version_label.clone(),
             since_ms: found.since_ms,
             ended_ms: found.ended_ms,
@@ -109,7 +110,9 @@ impl StoredHistory<'_> {
             Owner { library: regression.library, is_inferred: regression.is_own_code_inferred } =
                 unless_refused("library", self.owner(found).await)?;
         }
-        regression.remedy = remedy.as_ref().map(|remedy| remedy.text.to_owned());
+        regression.set_changes(Box::pin(self.changes(found)).await?);
+        let remedies = regression.remedy_of_changes().into_iter().chain(remedy.iter().map(|it| it.text.to_owned()));
+        regression.remedy = remedies.reduce(|first, second| format!("{first} {second}"));
         regression.group = group(&regression);
         regression.put_into_words(found.change, remedy.map(|remedy| remedy.title));
         Ok(regression)

@@ -24,7 +24,7 @@ use flamestore_report::regressions::Deployment;
 use flamestore_tasks::blocking;
 use flamestore_verdict::labels::{
     VersionLabel, group_name, has_endpoints, instance_label, keeps_garbage, labels_of, may_restart, misses_leaks,
-    other_labels, splits_processes, version_label, warm_up,
+    other_labels, processes_by_version, splits_processes, version_label, warm_up,
 };
 use flamestore_verdict::regressions::deployments::mixes_deployments;
 use flamestore_verdict::regressions::digests::{Digests, Images, images_by_version};
@@ -84,6 +84,8 @@ pub(super) struct StoredHistory<'a> {
     /// The versions that have several images.
     pub(super) images: BTreeMap<String, Images>,
     pub(super) instance_label: Option<String>,
+    /// The number of processes of each version.
+    processes: BTreeMap<String, usize>,
     pub(super) has_endpoints: bool,
     /// The profiler of some series cannot see a leak. The screen does not need this, and leaves it unset.
     pub(super) misses_leaks: bool,
@@ -237,6 +239,7 @@ impl Session {
             digests: Digests::default(),
             images: BTreeMap::new(),
             instance_label: None,
+            processes: BTreeMap::new(),
             has_endpoints: false,
             misses_leaks: false,
             period: None,
@@ -288,6 +291,7 @@ impl StoredHistory<'_> {
             self.versions = versions - self.digests.initial.len();
         }
         self.instance_label = instance_label(series, &candidates);
+        self.processes = processes_by_version(series, self.version_label.as_deref(), self.instance_label.as_deref());
         self.may_restart = may_restart(series, self.instance_label.as_deref());
         self.has_endpoints = has_endpoints(series);
         self.warm_up = warm_up(series);
@@ -305,6 +309,8 @@ impl StoredHistory<'_> {
             versions: count,
             digests,
             images: BTreeMap::new(),
+            // The history of all versions has the restarts.
+            processes: BTreeMap::new(),
             loaded: None,
             ..self.clone()
         })
@@ -454,22 +460,23 @@ impl History for StoredHistory<'_> {
         Ok(named.map(|group| (group_name(group).to_owned(), vec![version_series(group)])).collect())
     }
 
+    fn count_processes(&self, version: &str) -> usize {
+        self.processes.get(version).copied().unwrap_or(0)
+    }
+
     async fn instances(&self, scopes: &[HistoryScope]) -> Result<Vec<Vec<InstanceSpan>>, Fault> {
         let Some(label) = &self.instance_label else { return Ok(vec![Vec::new(); scopes.len()]) };
         let options = QuantityOptions { group_by: vec![label.clone()], limit: MAX_INSTANCES, ..Default::default() };
+        // The points that the screen has loaded can answer this.
+        if let [scope] = scopes {
+            return Ok(vec![instance_spans(&self.quantities(scope, options).await?)]);
+        }
         let queries: Vec<Query> =
             scopes.iter().map(|scope| Query::Quantities(self.quantity_query(scope, options.clone()))).collect();
         let mut sums = self.session.read_all(&queries);
         let mut found = Vec::new();
         for _ in scopes {
-            let quantities = finished(sums.next().await?).await?;
-            let span = |group: &QuantitySeries| InstanceSpan {
-                name: group_name(group).to_owned(),
-                first_ms: group.summary.first_ms,
-                last_ms: group.summary.last_ms,
-            };
-            let groups = if splits_processes(&quantities) { &[][..] } else { &quantities.groups };
-            found.push(groups.iter().filter(|group| !group.labels.is_empty()).map(span).collect());
+            found.push(instance_spans(&finished(sums.next().await?).await?));
         }
         Ok(found)
     }
@@ -509,6 +516,17 @@ impl History for StoredHistory<'_> {
         }
         Ok(())
     }
+}
+
+/// The groups of `quantities` are those of the label of the instances.
+fn instance_spans(quantities: &Quantities) -> Vec<InstanceSpan> {
+    let span = |group: &QuantitySeries| InstanceSpan {
+        name: group_name(group).to_owned(),
+        first_ms: group.summary.first_ms,
+        last_ms: group.summary.last_ms,
+    };
+    let groups = if splits_processes(quantities) { &[][..] } else { &quantities.groups };
+    groups.iter().filter(|group| !group.labels.is_empty()).map(span).collect()
 }
 
 pub(super) fn version_series(series: &QuantitySeries) -> VersionSeries {

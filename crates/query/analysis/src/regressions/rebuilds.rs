@@ -13,6 +13,8 @@ const MAX_STEPS: i64 = 200;
 /// The findings of the versions and of the rebuilds.
 pub(super) struct Described {
     pub(super) found: Vec<(Finding, Regression)>,
+    /// The steps that are too young to be judged, the largest first.
+    pub(super) young: Vec<Finding>,
     /// `Enough` only if both had enough data.
     pub(super) sufficiency: Sufficiency,
     pub(super) has_more_episodes: bool,
@@ -52,6 +54,8 @@ impl StoredHistory<'_> {
             for found in of_images.regressions.iter().chain(&of_images.notices) {
                 if found.kind() == RegressionKind::Deploy {
                     detection.regressions.retain(|other| !repeats_rebuild(other, found));
+                    detection.notices.retain(|other| !other.is_restart || !repeats_rebuild(other, found));
+                    detection.young.retain(|other| !repeats_rebuild(other, found));
                     match history.describe(found, &of_images.regressions).await {
                         Ok(regression) => described.push(regression),
                         Err(fault) if found.is_notice() => detection.notices_error = Some(fault),
@@ -78,6 +82,7 @@ impl StoredHistory<'_> {
         }
         Ok(Described {
             found: described,
+            young: detection.young,
             sufficiency: detection.sufficiency,
             has_more_episodes: detection.has_more_episodes,
             notices_error: detection.notices_error,

@@ -37,7 +37,7 @@ impl StoredHistory<'_> {
             return Ok(Vec::new());
         };
         let mut remarks = Vec::new();
-        for findings in [&mut detection.regressions, &mut detection.notices] {
+        for findings in [&mut detection.regressions, &mut detection.notices, &mut detection.young] {
             for found in std::mem::take(findings) {
                 findings.extend(counted.unless_traffic(found, &mut remarks).await?);
             }
@@ -57,7 +57,7 @@ impl StoredHistory<'_> {
         if let Some(load) = &detection.load_change
             && let Some(traffic) = counted.traffic(&load.scopes).await?
         {
-            counted.add_remark(&mut remarks, Some(load.version.clone()), &load.scopes, &traffic).await?;
+            counted.add_remark(&mut remarks, load.version.clone(), &load.scopes, &traffic).await?;
             detection.load_change = None;
         }
         Ok(requests::without_findings(remarks, &detection.regressions))
@@ -104,7 +104,7 @@ impl StoredHistory<'_> {
 
     async fn recheck_without_counts(&self, known: &Finding, until_ms: i64) -> Result<Recheck, Fault> {
         let scopes = self.recent_scopes(known, until_ms).await?;
-        let is_rolled_back = scopes.as_ref().is_some_and(requests::is_rolled_back);
+        let is_rolled_back = scopes.as_ref().is_some_and(|scopes| requests::is_rolled_back(known, scopes));
         Ok(if is_rolled_back { Recheck::Ended } else { Recheck::Unknown })
     }
 
@@ -236,7 +236,7 @@ impl Counted<'_> {
 
     async fn recheck(&self, known: &Finding, until_ms: i64) -> Result<Recheck, Fault> {
         let Some(scopes) = self.history.recent_scopes(known, until_ms).await? else { return Ok(Recheck::Unknown) };
-        if requests::is_rolled_back(&scopes) {
+        if requests::is_rolled_back(known, &scopes) {
             return Ok(Recheck::Ended);
         }
         let Some(recent) = self.traffic(&scopes).await? else { return Ok(Recheck::Unknown) };

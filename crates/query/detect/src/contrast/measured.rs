@@ -130,11 +130,11 @@ fn part_of(fleet: &Fleet, window: &Window, from_ms: i64, until_ms: i64) -> Windo
     let spans = fleet.spans.iter().filter(|span| Some(&span.version) == scope.version.as_ref());
     let mut loads = spans.map(|span| fleet.load(span, scope.from_ms, scope.until_ms));
     match loads.find(|load| load.per_instance() > 0.0) {
-        Some(load) => Window { scope, load },
+        Some(load) => Window { scope, load, ..*window },
         None => window.clone(),
     }
 }
 
-fn range_of(Window { scope, load }: &Window) -> MeasuredRange {
+fn range_of(Window { scope, load, .. }: &Window) -> MeasuredRange {
     MeasuredRange { from_ms: scope.from_ms, until_ms: scope.until_ms, instances: load.instances() }
 }

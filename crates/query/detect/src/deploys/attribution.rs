@@ -21,7 +21,7 @@ use crate::window::SIDE_MS;
 
 /// The least change in a short window. A function that adds 10 % to a new version is reported after [`MIN_AGE_MS`]. One
 /// that adds 2 % may only fill a cache, and is reported once the window is as long as the slowest warm-up.
-const MIN_EARLY_CHANGE: f64 = 0.04;
+pub(crate) const MIN_EARLY_CHANGE: f64 = 0.04;
 /// The number of slices of a side that must all show some work. A spike of ten minutes is missing in one of them.
 const SLICES: i64 = 3;
 

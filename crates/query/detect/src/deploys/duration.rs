@@ -2,7 +2,8 @@
 //!
 //! A version inherits the regression from the one that it replaces, unless it is a rollback or its own deploy shows a
 //! fix. The regression ends with the last version that has it, or earlier if the share falls back while that version
-//! runs. If version 2 is slower, 3 changes other code and 4 has the fix, the finding names 2 and ends when 3 does.
+//! runs. If version 2 is slower, 3 changes other code and 4 has the fix, the finding names 2 and ends when 3 does. A
+//! restart that shows a fix ends it too.
 
 use flamestore_compare::Sides;
 
@@ -23,6 +24,8 @@ struct AffectedSpans<'a> {
     spans: Vec<&'a VersionSpan>,
     /// One of them has its code in other stacks, so the keys of the suspect no longer measure it.
     has_moved: bool,
+    /// The time of a restart that has fixed it.
+    fixed_ms: Option<i64>,
 }
 
 /// The effect of a later deploy on a regression.
@@ -44,20 +47,18 @@ pub(super) async fn finding<H: History>(
     let Sides { before: old, after: new } = deploy.spans(fleet);
     let affected = affected_spans(fleet, deploy, later_deploys, suspect);
     let mut ended_ms = fleet.as_end(affected.spans.iter().map(|span| span.until_ms).max().unwrap_or(new.until_ms));
-    if let Some(recovered_ms) = time_of_recovery(reader, fleet, grid, &affected, suspect).await? {
+    if affected.fixed_ms.is_some() {
+        ended_ms = affected.fixed_ms;
+    } else if let Some(recovered_ms) = time_of_recovery(reader, fleet, grid, &affected, new.from_ms, suspect).await? {
         if recovered_ms - new.from_ms < MIN_DURATION_MS {
             return Ok(None);
         }
         ended_ms = Some(recovered_ms);
     }
     let exposure = exposure(fleet, &affected.spans, ended_ms.is_none());
-    let since_ms = start_of(reader, fleet, new).await?;
-    Ok(Some(Finding {
-        version: new.name(),
-        previous_version: new.name().and(old.name()),
-        ended_ms,
-        ..deploy.contrast.finding(fleet, suspect, since_ms, exposure)
-    }))
+    let since_ms = if deploy.is_restart() { old.until_ms } else { start_of(reader, fleet, new).await? };
+    let found = Finding { ended_ms, ..deploy.contrast.finding(fleet, suspect, since_ms, exposure) };
+    Ok(Some(deploy.attribute(fleet, found)))
 }
 
 fn affected_spans<'a>(
@@ -66,7 +67,7 @@ fn affected_spans<'a>(
     later_deploys: &[Deploy],
     suspect: &Suspect,
 ) -> AffectedSpans<'a> {
-    let first = deploy.indexes.after;
+    let first = deploy.succession.indexes.after;
     let mut indexes = vec![first];
     let mut has_moved = false;
     for (index, span) in fleet.spans.iter().enumerate().skip(first + 1) {
@@ -75,7 +76,7 @@ fn affected_spans<'a>(
             continue;
         }
         // A version that cannot be measured is assumed to have the regression.
-        let later = later_deploys.iter().find(|later| later.indexes.after == index && later.contrast.has_samples());
+        let later = measured_deploys(later_deploys, index).find(|later| !later.is_restart());
         if !has_moved && let Some(later) = later {
             match outcome(&later.contrast, suspect) {
                 Outcome::Kept => {}
@@ -85,7 +86,15 @@ fn affected_spans<'a>(
         }
         indexes.push(index);
     }
-    AffectedSpans { spans: indexes.into_iter().map(|index| &fleet.spans[index]).collect(), has_moved }
+    let restarts = indexes.iter().flat_map(|index| measured_deploys(later_deploys, *index));
+    let mut fixes = restarts.filter(|it| it.is_restart() && matches!(outcome(&it.contrast, suspect), Outcome::Fixed));
+    let fixed_ms = fixes.next().map(|fix| fix.spans(fleet).after.from_ms);
+    AffectedSpans { spans: indexes.iter().map(|index| &fleet.spans[*index]).collect(), has_moved, fixed_ms }
+}
+
+/// Returns the deploy and the restarts of a span that have enough samples.
+fn measured_deploys(deploys: &[Deploy], index: usize) -> impl Iterator<Item = &Deploy> {
+    deploys.iter().filter(move |deploy| deploy.succession.indexes.after == index && deploy.contrast.has_samples())
 }
 
 /// A fix takes back half of the rise of the slower stacks, and a quarter of it in their whole function. If only the
@@ -103,19 +112,22 @@ fn outcome(later: &Contrast, suspect: &Suspect) -> Outcome {
     }
 }
 
-/// Returns the time at which the share fell back while an affected version ran.
+/// Returns the time after `from_ms` at which the share fell back while an affected version ran.
 async fn time_of_recovery<H: History>(
     reader: &mut Reader<'_, H>,
     fleet: &Fleet,
     grid: &Grid,
     affected: &AffectedSpans<'_>,
+    from_ms: i64,
     suspect: &Suspect,
 ) -> Result<Option<i64>, H::Error> {
     if affected.has_moved {
         return Ok(None);
     }
     let mut timeline = grid.timeline(&suspect.keys);
-    timeline.points.retain(|point| have_nearly_all_instances(fleet, &affected.spans, point));
+    timeline
+        .points
+        .retain(|point| point.from_ms >= from_ms && have_nearly_all_instances(fleet, &affected.spans, point));
     let Some(scope) = recovery(&timeline, suspect) else { return Ok(None) };
     locate_change(reader, scope, &suspect.keys, suspect.levels_of_fall()).await.map(Some)
 }

@@ -98,6 +98,7 @@ impl From<StoredFinding> for Finding {
             call_file: stored.call_file,
             caller: None,
             call: stored.call,
+            is_restart: stored.kind == StoredKind::Deploy && stored.version.is_none(),
             version: stored.version,
             previous_version: stored.previous_version,
             since_ms: stored.since_ms,

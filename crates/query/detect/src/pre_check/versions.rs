@@ -18,13 +18,13 @@ use crate::reader::shares_of_all;
 use crate::{canary, deploys};
 
 /// A comparison of a new version with the old one.
-struct Checkpoint {
-    age_ms: i64,
+pub(super) struct Checkpoint {
+    pub(super) age_ms: i64,
     /// The smallest rise that counts.
-    min_change: f64,
+    pub(super) min_change: f64,
 }
 
-const CHECKPOINTS: [Checkpoint; 6] = [
+pub(super) const CHECKPOINTS: [Checkpoint; 6] = [
     Checkpoint { age_ms: deploys::MIN_AGE_MS, min_change: 0.03 },
     Checkpoint { age_ms: 9 * MINUTE_MS, min_change: 0.03 },
     Checkpoint { age_ms: 14 * MINUTE_MS, min_change: 0.03 },
@@ -123,7 +123,7 @@ impl RunningVersion {
 }
 
 /// Without a baseline it is true, because the full analysis also finds one beyond a long gap.
-fn may_have_slower_function(before: &FunctionShares, after: &FunctionShares, min_change: f64) -> bool {
+pub(super) fn may_have_slower_function(before: &FunctionShares, after: &FunctionShares, min_change: f64) -> bool {
     after.samples >= MIN_SAMPLES
         && (before.samples < MIN_SAMPLES || after.iter().any(|(key, _)| has_risen(before, after, key, min_change)))
 }

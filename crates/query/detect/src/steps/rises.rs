@@ -10,12 +10,16 @@
 //! ```
 
 use flamestore_compare::{MIN_CAUSE, Sides};
+use flamestore_model::time::HOUR_MS;
 
+use super::MIN_AGE_MS;
 use crate::change_point::MIN_DURATION_MS;
 use crate::contrast::MIN_DEVIATION;
+use crate::deploys::MIN_EARLY_CHANGE;
 use crate::function_shares::Key;
 use crate::grid::Grid;
 use crate::history::HistoryScope;
+use crate::reader::Cell;
 use crate::statistics::{CLEAR_SCORE, Share};
 use crate::timeline::{Point, Timeline};
 
@@ -62,6 +66,31 @@ pub(super) fn lasting_rises(grid: &Grid, key: Key) -> Vec<ShareRise> {
         }
     }
     kept
+}
+
+/// Returns the large rises of the last minutes against the time before a young step, the clearest first. The last cell
+/// can have up to an hour, and would hide them.
+pub(super) fn young_rises(grid: &Grid, latest: &Cell) -> Vec<ShareRise> {
+    let until_ms = latest.scope.until_ms;
+    let scope = HistoryScope::all(until_ms - MIN_AGE_MS, until_ms);
+    let baseline_ms = grid.step_ms.max(HOUR_MS);
+    let mut rises = Vec::new();
+    for (key, _) in latest.shares.iter().filter(|(_, share)| *share >= MIN_EARLY_CHANGE / 2.0) {
+        let timeline = grid.timeline(&[key]);
+        let baseline = timeline.within(scope.from_ms - baseline_ms, scope.from_ms);
+        let shares = Sides { before: pooled(baseline), after: latest.shares.share(&[key]) };
+        let levels = shares.map(|share| share.value);
+        if baseline.is_empty() || levels.after - levels.before < MIN_EARLY_CHANGE * (1.0 - levels.after) {
+            continue;
+        }
+        let variance = grid.variance(&timeline, baseline_ms as f64, Some(until_ms - 1));
+        let score = shares.before.score(shares.after, variance + MIN_DEVIATION.powi(2));
+        if score >= CLEAR_SCORE && !timeline.is_daily(latest.scope.from_ms, levels, 0) {
+            rises.push(ShareRise { key, scope: scope.clone(), levels, score });
+        }
+    }
+    rises.sort_by(|a, b| b.score.total_cmp(&a.score));
+    rises
 }
 
 fn shapes(timeline: &Timeline) -> impl Iterator<Item = Shape> {
@@ -121,8 +150,6 @@ fn lasts(timeline: &Timeline, before_ms: i64, after_ms: i64, levels: Sides<f64>)
 
 #[cfg(test)]
 mod tests {
-    use flamestore_model::time::HOUR_MS;
-
     use super::*;
 
     fn hours(samples: f64, share: impl Fn(i64) -> f64) -> Timeline {

@@ -223,6 +223,10 @@ impl History for Service {
         Ok(versions.into_iter().map(series).collect())
     }
 
+    fn count_processes(&self, version: &str) -> usize {
+        self.pods.iter().filter(|pod| self.has_pods && self.version(pod) == version).count()
+    }
+
     async fn instances(&self, scopes: &[HistoryScope]) -> Result<Vec<Vec<InstanceSpan>>, Infallible> {
         let span = |(number, _, minutes): (usize, &Pod, Range<usize>)| InstanceSpan {
             name: number.to_string(),

@@ -272,6 +272,57 @@ fn a_step_in_some_pods_has_no_version_and_ends_with_its_fix() {
     assert_near(found.ended_ms.unwrap(), 16 * HOUR + 40, 10);
 }
 
+/// Returns three pods that are restarted at some minutes. Only those of the first restart have a new function.
+fn restarted(cost: f64, minutes: &[usize]) -> Service {
+    three_pods(|plan, [function, _]| {
+        minutes.iter().for_each(|minute| plan.roll_out(0, *minute, 6, ALL));
+        plan.add_work(function, 3, cost).1.machines = FIRST_NEW..2 * FIRST_NEW;
+    })
+}
+
+#[test]
+fn a_restart_of_all_pods_is_a_deploy_without_a_version() {
+    // The last old pod ends at minute 124.
+    let service = restarted(0.1, &[120, 200]);
+    assert_eq!(service.detect(0..127).sufficiency, Sufficiency::YoungDeploy);
+    let found = only(&service, 0..130);
+    assert_eq!((found.kind(), found.is_restart, &found.version), (RegressionKind::Deploy, true, &None));
+    assert_eq!((found.since_ms, found.instances.affected, found.ended_ms), (ms(120), 3, None));
+    assert!((found.change - 0.1).abs() < 0.01, "{}", found.change);
+    assert_eq!(now(recheck(&service, service.measure(), &found, ms(130))), Recheck::Holds);
+    assert_eq!(screened(&service, 5..135), [130]);
+    assert_eq!(service.detect(0..150).young, []);
+    assert_eq!(only(&service, 0..190).since_ms, ms(120));
+    assert_eq!(only(&service, 0..4 * HOUR).ended_ms, Some(ms(204)));
+}
+
+#[test]
+fn a_harmless_restart_is_judged_and_asks_for_no_analysis() {
+    let service = restarted(0.0, &[120]);
+    let detection = service.detect(0..135);
+    assert_eq!((detection.sufficiency, detection.regressions, detection.young), (Sufficiency::Enough, vec![], vec![]));
+    assert_eq!(screened(&service, 5..160), [0; 0]);
+}
+
+#[test]
+fn a_young_step_is_not_judged_until_it_has_ended_or_lasted() {
+    let with_step = |end: usize| {
+        let (mut plan, function) = plan(DAY + 3 * HOUR);
+        let (name, work) = plan.add_work(function, 3, 0.1);
+        work.times[0] = DAY + HOUR..DAY + end;
+        (plan.finish(), name)
+    };
+    let (lasting, name) = with_step(3 * HOUR);
+    for age in [15, 25, 35] {
+        let detection = lasting.detect(DAY..DAY + HOUR + age);
+        let young = Vec::from_iter(detection.young.iter().map(|step| &step.function));
+        assert_eq!((young, detection.regressions.len()), (vec![&name], 0), "{age}");
+    }
+    let later = lasting.detect(DAY..DAY + 2 * HOUR);
+    assert_eq!((later.young.len(), later.regressions.len()), (0, 1));
+    assert_eq!(with_step(HOUR + 20).0.detect(DAY..DAY + HOUR + 35).young, []);
+}
+
 #[test]
 fn a_service_without_labels_has_steps() {
     let (mut plan, name) = with_slow_build(6 * HOUR, 0.05, 1..2);

@@ -56,6 +56,7 @@ impl Regression {
         let parts =
             String::from_iter(self.request_lines().into_iter().chain(self.parts.clone()).map(|part| part + "; "));
         self.summary = format!("{headline}: {cause}{} ({parts}{})", self.confinement(), self.cost_and_time());
+        self.summary.extend(self.changed.iter().map(|changed| format!(". Changed: {changed}")));
         self.headline = Some(headline);
     }
 
@@ -235,6 +236,9 @@ impl Regression {
                 headline += " version";
             }
             headline += &format!(" {version}");
+        }
+        if self.is_restart {
+            headline += if has_ended { " after a restart" } else { " since a restart" };
         }
         if self.is_gradual {
             headline += " after a slow rise";

@@ -60,8 +60,15 @@ pub fn apply<E>(detection: &mut Detection<E>, min_change: f64) {
             continue;
         }
         // This finding accounts for the cost of its version. An irrelevant one would hide that the cost is unexplained.
-        detection.load_change.take_if(|load| found.version.as_ref() == Some(&load.version));
+        detection
+            .load_change
+            .take_if(|load| found.version == load.version && (found.version.is_some() || found.is_restart));
         detection.add(found.clone());
+    }
+    // A young step holds a rollout back only if it can become a regression.
+    detection.young.retain(|step| !step.is_notice());
+    if detection.young.iter().map(|step| step.change).sum::<f64>() < min_change {
+        detection.young.clear();
     }
 }
 
@@ -124,7 +131,7 @@ mod tests {
 
     fn judged(found: &[Finding], min_change: f64) -> Detection<()> {
         let mut detection = Detection::of(found.to_vec(), Sufficiency::Enough);
-        detection.load_change = Some(LoadChange { version: "2".into(), change: 0.46, scopes: Sides::default() });
+        detection.load_change = Some(LoadChange { version: Some("2".into()), change: 0.46, scopes: Sides::default() });
         apply(&mut detection, min_change);
         assert_eq!(detection.regressions.len() + detection.notices.len(), found.len(), "all causes are listed");
         assert!(detection.notices.iter().all(Finding::is_notice));

@@ -8,7 +8,7 @@ use flamestore_compare::Sides;
 use flamestore_detect::{Detection, Finding, HistoryScope, Method, Recheck, ShareEstimate};
 use flamestore_flamegraph::quantity::QuantitySeries;
 use flamestore_model::time::MINUTE_MS;
-use flamestore_report::regressions::{ALL_FUNCTIONS, MeasuredChange};
+use flamestore_report::regressions::{ALL_FUNCTIONS, MeasuredChange, SAME_START_MS};
 use flamestore_report::traffic::{RequestVerdict, TrafficChange};
 
 use crate::labels::group_name;
@@ -50,6 +50,7 @@ impl TrafficRemark {
 pub fn has_question<E>(detection: &Detection<E>, method: Method) -> bool {
     let has_changes = !detection.regressions.is_empty()
         || !detection.notices.is_empty()
+        || !detection.young.is_empty()
         || !detection.unexplained.is_empty()
         || detection.load_change.is_some();
     has_changes && matches!(method, Method::Shares { .. })
@@ -81,7 +82,12 @@ pub fn with_requests(found: Finding, changes: Changes<'_>, service: Option<Chang
 /// Returns whether the version of a deploy has a regression about a function. That has the whole change of an instance already.
 /// A notice does not count, so a small cause hides no growth of all requests.
 pub fn has_cause<E>(detection: &Detection<E>, deploy: &Finding) -> bool {
-    detection.regressions.iter().any(|found| found.version == deploy.version && found.function != ALL_FUNCTIONS)
+    detection.regressions.iter().any(|found| is_of_same_deploy(found, deploy) && found.function != ALL_FUNCTIONS)
+}
+
+/// Restarts have no version, so only their times tell them apart.
+fn is_of_same_deploy(found: &Finding, deploy: &Finding) -> bool {
+    found.version == deploy.version && (!deploy.is_restart || found.since_ms.abs_diff(deploy.since_ms) <= SAME_START_MS)
 }
 
 /// Turns an unexplained deploy into a finding, if its requests all cost more.
@@ -111,8 +117,8 @@ pub fn end_of(found: &Finding, state: Recheck, until_ms: i64) -> Option<i64> {
 
 /// Lets a finding about all requests replace the vaguer results about its version. It is listed if it lasted beyond `from_ms`.
 pub fn add_finding<E>(detection: &mut Detection<E>, found: Finding, from_ms: i64) {
-    detection.load_change.take_if(|load| found.version.as_ref() == Some(&load.version));
-    detection.regressions.retain(|other| other.function != ALL_FUNCTIONS || other.version != found.version);
+    detection.load_change.take_if(|load| found.version == load.version);
+    detection.regressions.retain(|other| other.function != ALL_FUNCTIONS || !is_of_same_deploy(other, &found));
     if found.ended_ms.is_none_or(|ended_ms| ended_ms > from_ms) {
         detection.add(found);
     }
@@ -133,9 +139,10 @@ pub fn version_to_recheck<'a>(known: &Finding, recent_versions: &'a [QuantitySer
     own.or(newest).copied().map(group_name)
 }
 
-/// `recent` has the baseline of a finding, and the last minutes of the [`version_to_recheck`].
-pub fn is_rolled_back(recent: &Sides<HistoryScope>) -> bool {
-    recent.after.version == recent.before.version
+/// `recent` has the baseline of a finding, and the last minutes of the [`version_to_recheck`]. Both sides of a restart have
+/// one version.
+pub fn is_rolled_back(known: &Finding, recent: &Sides<HistoryScope>) -> bool {
+    !known.is_restart && recent.after.version == recent.before.version
 }
 
 /// Tells whether the requests of a finding about all of them still cost more. Less traffic makes a request dearer, so it
@@ -145,7 +152,8 @@ pub fn recheck(known: &Finding, recent: &HistoryScope, changes: Changes<'_>) -> 
     if costs_more {
         return if changes.has_less_traffic() { Recheck::Unknown } else { Recheck::Holds };
     }
-    if changes.has_more_traffic() && recent.version == known.version { Recheck::Unknown } else { Recheck::Ended }
+    let is_same_version = recent.version == known.scopes.after.version;
+    if changes.has_more_traffic() && is_same_version { Recheck::Unknown } else { Recheck::Ended }
 }
 
 #[cfg(test)]

@@ -3,10 +3,11 @@
 //! | status | if |
 //! |---|---|
 //! | partial | some profiles were not read or were refused. They may be the ones that have the regression |
-//! | insufficient | there is too little data, or a question remains that it cannot answer |
+//! | insufficient | there is too little data, a change is too young, or a question remains that it cannot answer |
 //! | examined | otherwise. The reason then lists the limits of the search, if it has any |
 
-use flamestore_detect::{LoadChange, MAX_DEPLOYS, Method, Sufficiency};
+use flamestore_detect::{Finding, LoadChange, MAX_DEPLOYS, MIN_AGE_OF_STEP_MS, Method, Sufficiency};
+use flamestore_model::time_text::rfc3339;
 use flamestore_report::regressions::CheckStatus;
 use flamestore_report::traffic::RequestVerdict;
 
@@ -16,6 +17,8 @@ use super::requests::TrafficRemark;
 pub struct Examination<'a> {
     pub method: Method,
     pub sufficiency: Sufficiency,
+    /// The largest step that is too young to be judged.
+    pub young_step: Option<&'a Finding>,
     pub has_unread_profiles: bool,
     /// The stacks did not fit into memory.
     pub has_cut_stacks: bool,
@@ -52,6 +55,9 @@ impl Examination<'_> {
         if let Some(reason) = self.why_insufficient() {
             return ExaminationResult { status: CheckStatus::Insufficient, reason: Some(reason.to_owned()), traffic };
         }
+        if let Some(step) = self.young_step {
+            return ExaminationResult { status: CheckStatus::Insufficient, reason: Some(young_words(step)), traffic };
+        }
         let is_undecided = self.remarks.iter().any(|remark| remark.verdict == Some(RequestVerdict::OtherTraffic));
         let status = if is_undecided { CheckStatus::Insufficient } else { CheckStatus::Examined };
         ExaminationResult { status, reason: self.limits(), traffic }
@@ -78,6 +84,7 @@ impl Examination<'_> {
             Sufficiency::NoData => Some("there are no profiles in the range"),
             Sufficiency::TooShort => Some("the history is too short for a baseline"),
             Sufficiency::TooFewSamples => Some("the profiles have too few samples"),
+            Sufficiency::YoungDeploy => Some("the latest deploy or restart is too young to judge"),
         }
     }
 
@@ -119,16 +126,28 @@ fn joined(clauses: Vec<&str>) -> Option<String> {
     (!clauses.is_empty()).then(|| clauses.join("; "))
 }
 
+fn young_words(step: &Finding) -> String {
+    format!(
+        "a change is too young to judge: {} adds {:.0} % since about {}, which is a regression if it lasts until {}",
+        step.place(),
+        100.0 * step.change,
+        rfc3339(step.since_ms),
+        rfc3339(step.since_ms + MIN_AGE_OF_STEP_MS)
+    )
+}
+
 fn load_words(LoadChange { version, change, .. }: &LoadChange) -> String {
+    let instance =
+        version.as_ref().map_or("a restarted instance".to_owned(), |it| format!("an instance of version {it}"));
     let percent = (100.0 * change.abs()).round();
     if *change > 0.0 {
         format!(
-            "an instance of version {version} costs {percent} % more: that is more load, or all functions are slower; counts of \
+            "{instance} costs {percent} % more: that is more load, or all functions are slower; counts of \
              requests would tell"
         )
     } else {
         format!(
-            "an instance of version {version} seems to have {percent} % less load, which can hide a slower function: ask again \
+            "{instance} seems to have {percent} % less load, which can hide a slower function: ask again \
              when it has the usual load"
         )
     }

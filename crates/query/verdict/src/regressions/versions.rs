@@ -7,7 +7,7 @@ use flamestore_detect::{Finding, Rollout};
 use flamestore_flamegraph::quantity::QuantitySeries;
 use flamestore_model::kubernetes::DIGEST_LABEL;
 use flamestore_model::time::MINUTE_MS;
-use flamestore_report::regressions::{RegressionKind, Relation};
+use flamestore_report::regressions::{RegressionKind, Relation, SAME_START_MS};
 
 use crate::labels::group_name;
 
@@ -42,8 +42,13 @@ pub fn is_rebuilt(images: &[QuantitySeries]) -> bool {
     starts_ms.iter().min().is_some_and(|first_ms| starts_ms.iter().any(|start_ms| start_ms - first_ms > ROLLOUT_MS))
 }
 
-/// Returns whether a finding only repeats that of a rebuild. Within its version, a rebuild looks like a change without a deploy.
+/// Returns whether a finding only repeats that of a rebuild. Within its version, a rebuild looks like a restart, or like a
+/// change without a deploy.
 pub fn repeats_rebuild(found: &Finding, rebuild: &Finding) -> bool {
+    if found.is_restart {
+        let starts_together = found.since_ms.abs_diff(rebuild.since_ms) <= SAME_START_MS;
+        return starts_together && (found.is_notice() || !rebuild.is_notice());
+    }
     !rebuild.is_notice()
         && found.kind() == RegressionKind::Change
         && found.identity().relation(&rebuild.identity()) == Relation::Echo
