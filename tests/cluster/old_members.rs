@@ -51,7 +51,9 @@ fn join(node: &SwimGossip) -> Vec<String> {
 #[test]
 fn an_old_process_gets_no_work_and_prevents_no_start() {
     let dir = tempdir().unwrap();
-    let flags = shared_directory(dir.path());
+    let mut flags = shared_directory(dir.path());
+    // The old ingester has no record in the bucket, so the others would remove it after each of its heartbeats.
+    flags.push("-ingester.unregister-on-shutdown=false".into());
     let first = [Member::start("first", ROLES, &flags, &[])];
     let runtime = Runtime::new().unwrap();
     let _old = announce(&runtime, "0.6.0", MIN_PROTOCOL - 1, &[first[0].gossip()]);

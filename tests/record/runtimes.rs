@@ -110,7 +110,7 @@ fn the_flight_recorder_gives_the_functions_of_java() {
 }
 
 #[test]
-#[ignore = "needs a JDK and the real time"]
+#[ignore = "measures the first seconds of a JVM; needs a JDK"]
 fn a_jvm_is_recorded_from_its_first_method_and_leaves_no_file() {
     let dir = tempdir().unwrap();
     if !tools::have("javac", "javac", &["-version"]) {
@@ -130,7 +130,7 @@ fn a_jvm_is_recorded_from_its_first_method_and_leaves_no_file() {
 }
 
 #[test]
-#[ignore = "needs a JDK and the real time"]
+#[ignore = "measures the first seconds of a JVM; needs a JDK"]
 fn a_short_run_of_javac_is_recorded_from_its_start() {
     let dir = tempdir().unwrap();
     if !tools::have("javac", "javac", &["-version"]) {
