@@ -4,9 +4,15 @@ import { defineConfig } from '@playwright/test';
 /** The whole browser builds a window for each test, even if it is headless, and needs twice the CPU time. */
 const HEADLESS_SHELL = '/usr/bin/chromium-headless-shell';
 
+/** The gate runs the tests of the main pages. */
+const SHORT = '{access,compare,explore,flame,local,one-answer,regressions,services}.spec.ts';
+
 export default defineConfig({
   testDir: 'tests',
-  testMatch: '*.spec.ts',
+  projects: [
+    { name: 'short', testMatch: SHORT },
+    { name: 'long', testMatch: '*.spec.ts', testIgnore: SHORT },
+  ],
   // The test, the browser and the server mostly wait for each other. Each worker has servers of its own.
   workers: 2,
   forbidOnly: Boolean(process.env.CI),

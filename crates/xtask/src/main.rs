@@ -48,7 +48,7 @@ cargo xtask microbench [crate]
                           run the benchmarks of the crates with the release profile
 cargo xtask fuzz [secs]   run all fuzz targets, for this many seconds in all (600)
 cargo xtask ui            build the web UI for the next build of flamestore (requires Node.js)
-cargo xtask ui-test       run lints, unit tests and browser tests of the UI (--screenshots also writes docs/ui)
+cargo xtask ui-test       run lints, unit tests and browser tests of the UI (--short or --long for a part; --screenshots also writes docs/ui)
 cargo xtask dist [flags]  write a release to target/dist: archive, image folder, checksums
                           (--binaries DIR, --out DIR, --only image)
 cargo xtask cache save|restore DIR

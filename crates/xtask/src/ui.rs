@@ -40,19 +40,22 @@ pub(crate) fn build_if_possible() -> Result<(), Failure> {
     Ok(())
 }
 
-/// Runs lints, unit tests, and browser tests with the real server. `--screenshots` also writes `docs/ui`.
+/// Runs lints, unit tests, and browser tests with the real server. `--short` and `--long` select a project of
+/// `playwright.config.ts`, and `--screenshots` also writes `docs/ui`.
 pub(crate) fn test(flags: &[&str]) -> Result<(), Failure> {
-    let script = match flags {
-        [] => "browser",
-        ["--screenshots"] => "screenshots",
-        _ => return Err(Failure(format!("the only flag of ui-test is --screenshots, not {}", flags.join(" ")))),
+    let browser: &[&str] = match flags {
+        [] => &["run", "browser"],
+        ["--short"] => &["run", "browser", "--", "--project=short"],
+        ["--long"] => &["run", "browser", "--", "--project=long"],
+        ["--screenshots"] => &["run", "screenshots"],
+        _ => return Err(Failure(format!("ui-test takes --short, --long or --screenshots, not {}", flags.join(" ")))),
     };
     install()?;
     npm(&["run", "lint"])?;
     npm(&["run", "unit"])?;
     build()?;
     shell::build_programs(Profile::Dev)?;
-    npm(&["run", script])
+    npm(browser)
 }
 
 /// Installs the npm packages, unless they are up to date.
