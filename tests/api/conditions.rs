@@ -71,6 +71,10 @@ fn the_doubt_of_a_gate_is_in_a_comparison_without_conditions() {
     let report = compare(json!({}));
     assert_eq!(report["rows"][0]["kind"], "slower", "{report}");
     assert_eq!(column(&report["doubts"], "reason"), json!(["the runs include the compiler"]));
+    for listing in [json!({"limit": 0}), json!({"search": "work"})] {
+        assert_eq!(compare(listing)["doubts"], report["doubts"]);
+    }
+    assert_eq!(report.get("evidence"), None);
     let results = &compare(json!({"conditions": ["regression>5%", "slower>5%"]}))["conditions"];
     assert_eq!(column(results, "outcome"), json!(["undecided", "holds"]));
     assert_eq!(results[0]["doubt"], report["doubts"][0]);

@@ -1,4 +1,4 @@
-//! Tests that a comparison measures each version while it ran whole.
+//! Tests that a comparison measures two versions at times of equal load.
 
 use std::ops::Range;
 
@@ -37,17 +37,45 @@ impl Shop {
         assert_eq!(status, 200, "{text}");
     }
 
+    /// Pushes the history of a service whose pods share a load of 2 cores. Version 2 needs `percent` more for it.
+    fn push_history(&self, service: &str, versions: [&str; 2], percent: u32) {
+        for (version, history) in (1..).zip(versions) {
+            for (minute, pods) in history.chars().enumerate() {
+                let serving: u32 = versions.iter().filter_map(|it| it.chars().nth(minute)?.to_digit(10)).sum();
+                let (count, samples) = match pods {
+                    's' => (2, 100),
+                    _ => (pods.to_digit(10).unwrap_or(0), 12_000 / serving),
+                };
+                let mut body = format!("main;serve {samples}\n");
+                if version == 2 && percent > 0 {
+                    body += &format!("main;hash {}\n", samples * percent / 100);
+                }
+                for pod in 0..count {
+                    self.push(
+                        &format!("{service}.cpu%7Bversion={version},pod=p{version}-{pod}%7D"),
+                        minute as i64,
+                        &body,
+                    );
+                }
+            }
+        }
+    }
+
     fn side(&self, conditions: &str, minutes: Range<i64>) -> Value {
+        self.side_of("shop", conditions, minutes)
+    }
+
+    fn side_of(&self, service: &str, conditions: &str, minutes: Range<i64>) -> Value {
         json!({
             "profileTypeID": CPU,
-            "labelSelector": format!(r#"{{service_name="shop"{conditions}}}"#),
+            "labelSelector": format!(r#"{{service_name="{service}"{conditions}}}"#),
             "start": self.past.time_ms(START + minutes.start),
             "end": self.past.time_ms(START + minutes.end),
         })
     }
 
     fn compare(&self, left: Value, right: Value) -> Value {
-        let body = json!({"left": left, "right": right}).to_string();
+        let body = json!({"left": left, "right": right, "conditions": ["cost>5%", "regression>5%"]}).to_string();
         let (status, text) =
             self.server.client().post("/api/v1/compare", "application/json", &[], body.as_bytes()).expect("an answer");
         assert_eq!(status, 200, "{text}");
@@ -67,6 +95,37 @@ fn totals(report: &Value) -> String {
     };
     let change = report["totalChange"].as_f64().map_or("none".to_owned(), |change| format!("{:+.1} %", 100.0 * change));
     format!("{} → {}: {change}", side("left"), side("right"))
+}
+
+#[test]
+fn the_leading_figure_and_the_condition_on_cost_have_the_true_change_of_each_kind_of_deploy() {
+    let shop = Shop::with_pods(&[], &[]);
+    // A digit is the number of pods in a minute, and `s` stands for two pods on standby.
+    let histories = [
+        ("late-canary", "instance", ["33333333", "     111"]),
+        ("rolling", "total", ["333321", "    123333"]),
+        ("surge", "total", ["333321", "   1233333"]),
+        ("blue-green", "total", ["222222", "    222222"]),
+        ("standby", "total", ["2222ssss", "  ss2222"]),
+        ("scale-down", "total", ["4444", "    2222"]),
+        ("earlier-scale-down", "total", ["444222", "      222"]),
+        ("later-scale-down", "total", ["444", "   444222"]),
+    ];
+    for (name, basis, versions) in histories {
+        for (percent, outcome) in [(15, "holds"), (0, "passes")] {
+            let service = format!("{name}-{percent}");
+            shop.push_history(&service, versions, percent);
+            let side = |version: u32| shop.side_of(&service, &format!(r#",version="{version}""#), -5..15);
+            let report = shop.compare(side(1), side(2));
+            let lead = &report["answer"]["lead"];
+            let error = 100.0 * lead["change"].as_f64().unwrap() - f64::from(percent);
+            assert!(lead["basis"] == basis && error.abs() < 0.1, "{service}: {report}");
+            let [cost, regression] = [0, 1].map(|index| &report["conditions"][index]);
+            assert_eq!([&cost["outcome"], &regression["outcome"]], [outcome; 2], "{service}: {report}");
+            let (figure, _) = lead["text"].as_str().unwrap().split_once(" (noise").unwrap();
+            assert!(cost["text"].as_str().unwrap().starts_with(figure), "{service}: {report}");
+        }
+    }
 }
 
 #[test]

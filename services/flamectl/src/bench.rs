@@ -165,7 +165,7 @@ fn compare(args: &Bench, interrupt: &Interrupt, color: ColorChoice) -> Result<Ex
         let _ = verdict::write(&mut std::io::stderr(), &verdicts, Paint::OFF);
     }
     if let Some(failure) = unexplained {
-        if needs_profiles && !verdicts.iter().any(verdict::Verdict::holds) {
+        if needs_profiles && !verdicts.iter().any(verdict::holds) {
             return Err(if args.open { failure } else { Failure::new(Exit::Partial, failure.message) });
         }
         note!("flamectl: warning: {failure}");

@@ -11,10 +11,11 @@ use flamestore_model::query_text::sides;
 use flamestore_model::{MillisRange, Missing, Selector};
 use flamestore_report::answer::ComparisonAnswer;
 use flamestore_report::condition::{GateCondition, LimitUnit};
-use flamestore_report::{Report, SideSummary, Warning};
+use flamestore_report::{Report, Warning};
 
 use crate::answer::Functions;
 use crate::client::Client;
+use crate::columns::plain;
 use crate::ending::{self, Ending};
 use crate::failure::{Exit, Failure, OLDER_SERVER};
 use crate::local::{Loaded, Subject, TakesFiles, WorkOptions};
@@ -25,7 +26,7 @@ use crate::push::FileOptions;
 use crate::selector::Wanted;
 use crate::series::write_json;
 use crate::times::{self, RangeArgs};
-use crate::{profile_type, quantity, query, selector};
+use crate::{profile_type, query, selector};
 
 mod changes;
 mod explained;
@@ -40,7 +41,6 @@ pub(crate) mod verdict;
 
 use changes::{Change, Changes};
 pub(crate) use same_work::{SameWork, of_same_work};
-use verdict::Verdict;
 
 const EXAMPLES: &str = "Examples:
   flamectl diff checkout --offset 7d
@@ -181,15 +181,6 @@ impl Compared {
         Ok(compared)
     }
 
-    /// Whether the totals are the means of a gauge. Flamestore 0.7, and a server with `querier.sum_gauges`, give sums instead.
-    fn has_means(&self, report: &Report) -> bool {
-        // `value` leaves out the minutes of a rollout, so a mean is only nearer to it than to `sum`.
-        let is_mean =
-            |total: i64, side: SideSummary| (total as f64 - side.value).abs() <= 1.0 + total.abs_diff(side.sum) as f64;
-        let whole = self.changes.whole;
-        self.right.profile_type.is_gauge() && is_mean(whole.left, report.left) && is_mean(whole.right, report.right)
-    }
-
     fn measure(&self) -> Measure {
         self.right.measure()
     }
@@ -240,8 +231,7 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
         report => report,
     };
     // The requests for sums also report an empty side or an invalid query.
-    let needs_sums = right.file.is_some()
-        || report.is_err()
+    let needs_sums = report.is_err()
         || matches!(form, Form::Sums | Form::Json)
         || args.fail_if.iter().any(GateCondition::compares_sums);
     let weights = if form == Form::Sums || report.is_err() { Weights::Sums } else { Weights::Equal };
@@ -256,22 +246,12 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
     } else {
         Compared { left, right, changes: Changes::default(), by_name: Vec::new() }
     };
-    // A wrong baseline would keep a build green, because no function of it gets slower.
-    if compared.right.file.is_some() && compared.changes.are_of_different_programs() {
-        let why = "the files have almost no function in common, so they are of different programs or profilers";
-        if !args.fail_if.is_empty() {
-            return Err(Failure::new(Exit::Partial, format!("the conditions cannot be judged: {why}")));
-        }
-        note!("flamectl: warning: {why}");
-    }
     let verdicts = verdict::collect(&args.fail_if, &compared.changes, report.as_ref(), compared.measure())?;
     match &report {
-        Ok(report)
-            if report.warnings.contains(&Warning::UnequalSides)
-                && !report.is_of_runs()
-                && !compared.has_means(report) =>
-        {
-            args.warn_of_unequal_sums()
+        Ok(report) if report.warnings.contains(&Warning::UnequalSides) && !report.is_of_runs() => {
+            if weights == Weights::Sums || !report.has_means {
+                args.warn_of_unequal_sums();
+            }
         }
         Err(failure) if matches!(form, Form::Table | Form::Json) => {
             note!("flamectl: the server does not explain this comparison, so the values are plain sums: {failure}");
@@ -279,7 +259,12 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
         _ => {}
     }
     if let (Form::Sums, Ok(report)) = (form, &report) {
-        query::note_marks(&compared.right, quantity::of_sums(report.left.marks | report.right.marks));
+        query::note_marks(&compared.right, (report.left.marks | report.right.marks).of_sums());
+    }
+    if let (Form::Sums | Form::Json, Ok(report)) = (form, &report) {
+        for doubt in report.doubts.iter().filter(|doubt| doubt.lacks_profiles) {
+            note!("flamectl: warning: {}", plain(&doubt.reason));
+        }
     }
     let paint = if args.file.is_some() { Paint::OFF } else { Paint::for_stdout(color) };
     match (form, &report) {
@@ -305,7 +290,7 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
     out.finish()?;
     // The log of a job must say why it has failed, wherever the output goes.
     let shows_verdicts = io::stdout().is_terminal() && matches!(form, Form::Table | Form::Sums);
-    if args.file.is_some() || (!shows_verdicts && verdicts.iter().any(Verdict::holds)) {
+    if args.file.is_some() || (!shows_verdicts && verdicts.iter().any(verdict::holds)) {
         // A closed standard error must not change the exit code.
         let _ = verdict::write(&mut io::stderr(), &verdicts, Paint::OFF);
     }
@@ -414,7 +399,7 @@ pub(crate) mod tests {
     use flamestore_compare::{Comparer, Setting, Side};
     use flamestore_flamegraph::FunctionTable;
     use flamestore_model::QuantityKind;
-    use flamestore_report::Amount;
+    use flamestore_report::{Amount, SideSummary};
 
     use super::*;
     use crate::answer::tests::{functions, tree};
@@ -459,6 +444,7 @@ pub(crate) mod tests {
             cost,
             instances: 1.0,
             coverage: 1.0,
+            time: None,
             run_seconds: None,
             estimated: false,
             sparse: false,
@@ -475,6 +461,7 @@ pub(crate) mod tests {
             change: comparison.change,
             total_change: comparison.change,
             noise: comparison.noise,
+            total_noise: Some(comparison.total_noise),
             common: comparison.common,
             concurrent: false,
             verdict: comparison.verdict(),
@@ -491,6 +478,8 @@ pub(crate) mod tests {
             swapped: false,
             are_endpoints: false,
             graph: None,
+            has_means: false,
+            evidence: None,
         };
         flamestore_verdict::complete(&mut report, &Default::default());
         report

@@ -31,12 +31,7 @@ pub(crate) fn marks_of(summary: &QuantitySummary) -> Marks {
 }
 
 pub(crate) fn marks_of_sums(summary: &QuantitySummary) -> Marks {
-    of_sums(marks_of(summary))
-}
-
-/// Leaves out the marks that concern only the time by which a sum is divided.
-pub(crate) fn of_sums(marks: Marks) -> Marks {
-    marks.iter().filter(|mark| ![Mark::GUESSED_DURATION, Mark::LONG_PROFILE].contains(mark)).collect()
+    marks_of(summary).of_sums()
 }
 
 impl Quantity {

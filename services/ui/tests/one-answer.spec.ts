@@ -86,8 +86,8 @@ const SCENES: Scene[] = [
   {
     name: 'fewer instances',
     fill: deploy(2, work(1.8)),
-    basis: 'instance',
-    percent: 80,
+    basis: 'total',
+    percent: -10,
     conclusion: ALIKE,
     reason: 'the load is spread over fewer instances',
   },
@@ -147,16 +147,16 @@ async function readPage(page: Page, left: string, right: string): Promise<Readin
   };
 }
 
-/** The table always has the total before the cost of an instance, so only the JSON tells which of them leads. */
+/** The first figure of the table leads. Its line has the conclusion too, unless the sides are runs. */
 async function readFlamectl({ url }: Server, left: string, right: string): Promise<Reading> {
   const command = `flamectl diff '${left}' '${right}' --from ${T0} --until ${T0 + HOUR}`;
   const table = await shell(command, { FLAMESTORE_URL: url });
-  const { basis } = JSON.parse(await shell(`${command} -o json`, { FLAMESTORE_URL: url })).comparison.answer.lead;
-  const headline = table.split('\n\n')[0]?.split('\n').at(-1) ?? '';
+  const [, title, percent, conclusion = table] =
+    /^(whole run) (\S+)%.*\n(.*)/m.exec(table) ?? /^(total|cost per instance) (\S+)%.*?: (.*)/m.exec(table) ?? [];
   return {
-    basis,
-    percent: Number(new RegExp(`^${TITLES[basis]} (\\S+)%`, 'm').exec(table)?.[1]),
-    conclusion: headline.replace(/^cost per instance .*?\): /, ''),
+    basis: Object.keys(TITLES).find((basis) => TITLES[basis] === title) ?? '',
+    percent: Number(percent),
+    conclusion,
     reason: / (?:load|alike) +\(([^:)]*)/.exec(table)?.[1],
   };
 }

@@ -290,6 +290,13 @@ impl Marks {
         self.0 = (self.0 & !(1 << mark.bit)) | (u32::from(applies) << mark.bit);
     }
 
+    /// Leaves out the marks that concern only the time by which a sum is divided.
+    pub fn of_sums(mut self) -> Marks {
+        self.set(Mark::GUESSED_DURATION, false);
+        self.set(Mark::LONG_PROFILE, false);
+        self
+    }
+
     pub fn contains(self, mark: Mark) -> bool {
         self.0 & (1 << mark.bit) != 0
     }

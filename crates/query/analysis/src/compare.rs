@@ -5,7 +5,7 @@ mod parts;
 mod requests;
 mod rollouts;
 
-use flamestore_compare::{Comparer, Runs, Side, Sides};
+use flamestore_compare::{Comparer, PartSize, Runs, Side, Sides};
 use flamestore_contract::{Merger, QueryResult};
 use flamestore_flamegraph::quantity::QuantityKind;
 use flamestore_flamegraph::{LibraryTotals, TreeLabels};
@@ -16,7 +16,6 @@ use flamestore_report::graph::DifferenceGraph;
 use flamestore_report::{Report, RowKind, Warning};
 use flamestore_tasks::blocking;
 use flamestore_verdict::comparison::benchmarks::Benchmark;
-use flamestore_verdict::comparison::rollout::Total;
 use flamestore_verdict::comparison::side::SideFacts;
 use flamestore_verdict::comparison::{self, ComparedStacks, Explained, Facts, RowsWanted, profiled, runs};
 use serde::{Deserialize, Serialize};
@@ -27,7 +26,7 @@ use crate::quantities::without_end;
 use crate::search::Search;
 use crate::session::Session;
 use crate::stacktraces::MergeRequest;
-use parts::{PartKind, Parts};
+use parts::{Part, PartKind, Parts};
 use requests::Counts;
 
 /// Two selections with the same profile type, and the rows to return.
@@ -86,17 +85,16 @@ struct AddedTrees {
 }
 
 impl Session {
-    /// Reads the labels of both sides, their quantities, and the trees of all their parts.
+    /// Reads the labels of both sides, their quantities, and the trees of all parts of the time that counts.
     pub(crate) async fn compare(&self, request: CompareRequest) -> Result<Report, Fault> {
         let sides = self.parts_of_sides([&request.left, &request.right]).await?;
-        let (AddedTrees { stacks, labels, graph }, counts, totals) = futures::try_join!(
-            Box::pin(self.add_up(&sides, &request)),
-            Box::pin(self.counts_of(&sides, &request)),
-            Box::pin(self.totals_outside_rollouts(&sides, &request)),
-        )?;
-        let work = move || (explain(stacks, &sides, totals, &counts, &request), counts, sides, request);
+        let sides = Box::pin(self.narrow(sides, &request)).await?;
+        let (AddedTrees { stacks, labels, graph }, counts) =
+            futures::try_join!(Box::pin(self.add_up(&sides, &request)), Box::pin(self.counts_of(&sides, &request)))?;
+        let work = move || (explain(stacks, &sides, &counts, &request), counts, sides, request);
         let (Explained { mut report, causes }, counts, sides, request) = blocking(work).await?;
         report.graph = graph;
+        report.has_means = self.limits.values.averages(&request.left.wanted.profile_type);
         self.note_truncation(report.warnings.contains(&Warning::Truncated));
         Box::pin(self.add_requests(&mut report, &causes, counts, &sides[1], &request)).await?;
         self.confine_first_cause(&mut report, &sides, &request).await?;
@@ -139,20 +137,21 @@ impl Session {
             if may_be_runs {
                 benchmark = benchmark.into_iter().chain(Benchmark::of(&tree)).reduce(Benchmark::and);
             }
-            let cost = part.cost;
+            let Part { cost, instances, .. } = *part;
             let is_slice = part.is_slice();
             let is_unusual = part.kind == PartKind::PartOfDay || (side == Side::Left && unusual_slices.contains(&turn));
             let add = move || {
                 let sum = tree.total() as f64;
+                let size = PartSize { profiled: profiled(sum, cost), instances };
                 if is_slice {
                     sums[side] += sum;
                 }
                 if is_unusual {
                     comparer.add_unusual_slice(side, &tree);
                 } else if is_slice {
-                    comparer.add_slice(side, &tree, profiled(sum, cost));
+                    comparer.add_slice(side, &tree, size);
                 } else {
-                    comparer.add_instance(side, &tree, profiled(sum, cost));
+                    comparer.add_instance(side, &tree, size);
                 }
                 (comparer, sums)
             };
@@ -201,18 +200,11 @@ fn facts_of(sides: &[Parts; 2]) -> Sides<&SideFacts> {
     Sides::from(sides.each_ref().map(|side| &side.facts))
 }
 
-fn explain(
-    stacks: ComparedStacks,
-    sides: &[Parts; 2],
-    outside_rollouts: Sides<Option<Total>>,
-    counts: &Counts,
-    request: &CompareRequest,
-) -> Explained {
+fn explain(stacks: ComparedStacks, sides: &[Parts; 2], counts: &Counts, request: &CompareRequest) -> Explained {
     let facts = Facts {
         profile_type: &request.left.wanted.profile_type,
         sides: facts_of(sides),
         has_one_selector: request.left.wanted.selector == request.right.wanted.selector,
-        outside_rollouts,
         traffic: counts.traffic(),
     };
     let finds = |name: &str| request.search.finds(name);

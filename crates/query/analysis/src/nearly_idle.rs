@@ -37,15 +37,17 @@ impl Session {
         if !is_cpu_time_of_services(wanted) {
             return;
         }
-        self.mark_nearly_idle_total(wanted, &mut quantities.total.summary).await;
+        let total = &mut quantities.total.summary;
+        let is_total_idle = is_nearly_idle(wanted, total);
         let idle_groups = quantities.groups.iter().filter(|group| is_nearly_idle(wanted, &group.summary));
         let idle = BTreeSet::from_iter(idle_groups.filter_map(service_of));
-        if idle.is_empty() {
+        if !is_total_idle && idle.is_empty() {
             return;
         }
-        // If the names are too many for a matcher, the types of all services are read.
-        let only_idle = Matcher::any_of(SERVICE_NAME, idle).ok();
-        let in_go = self.services_in_go(wanted, &quantities.total.summary, only_idle).await;
+        // The types of all services are read for the total, and if the names are too many for a matcher.
+        let only_idle = if is_total_idle { None } else { Matcher::any_of(SERVICE_NAME, idle).ok() };
+        let in_go = self.services_in_go(wanted, total, only_idle).await;
+        total.marks.set(Mark::NEARLY_IDLE, is_total_idle && !in_go.is_empty());
         for group in &mut quantities.groups {
             let is_go = service_of(group).is_some_and(|service| in_go.contains(service));
             let applies = is_go && is_nearly_idle(wanted, &group.summary);

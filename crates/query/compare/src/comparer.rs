@@ -29,6 +29,21 @@ pub struct Located {
     pub wraps_all_requests: bool,
 }
 
+/// The size of a slice or of an instance. A bare number stands for a side whose number of instances does not vary.
+#[derive(Debug, Clone, Copy)]
+pub struct PartSize {
+    /// Its part of [`Setting::profiled`].
+    pub profiled: f64,
+    /// The number of instances that its side had at its time.
+    pub instances: f64,
+}
+
+impl From<f64> for PartSize {
+    fn from(profiled: f64) -> PartSize {
+        PartSize { profiled, instances: 1.0 }
+    }
+}
+
 /// Joins the trees of both sides, one at a time. The lines of a function count as one frame.
 #[derive(Debug)]
 pub struct Comparer {
@@ -59,11 +74,12 @@ impl Comparer {
     }
 
     /// Adds the stacks of a slice of the time range. A side is the sum of its slices, and two or more show its
-    /// variation over time. `profiled` is the part of [`Setting::profiled`] in the slice.
-    pub fn add_slice(&mut self, side: Side, tree: &Tree, profiled: f64) {
+    /// variation over time.
+    pub fn add_slice(&mut self, side: Side, tree: &Tree, size: impl Into<PartSize>) {
         let self_values = self.add_to_side(side, tree);
         let sums = self.sum_by_key(&self_values);
-        self.slices[side].add(&sums, Part { total: sums[self.keys.total(FunctionId::ROOT)], profiled });
+        let part = self.part(&sums, size.into());
+        self.slices[side].add(&sums, part);
     }
 
     /// Adds a slice that does not count as the variation of its side.
@@ -72,10 +88,11 @@ impl Comparer {
     }
 
     /// Adds the stacks of one instance, which the slices contain too. Two or more show the variation between instances.
-    pub fn add_instance(&mut self, side: Side, tree: &Tree, profiled: f64) {
+    pub fn add_instance(&mut self, side: Side, tree: &Tree, size: impl Into<PartSize>) {
         let self_values = self.insert(tree);
         let sums = self.sum_by_key(&self_values);
-        self.instances[side].add(&sums, Part { total: sums[self.keys.total(FunctionId::ROOT)], profiled });
+        let part = self.part(&sums, size.into());
+        self.instances[side].add(&sums, part);
     }
 
     /// Treats no function that was added as own code. Otherwise the origins of the trees decide.
@@ -137,6 +154,10 @@ impl Comparer {
             self.layout = self.keys.layout(&self.joined.stacks);
         }
         self_values
+    }
+
+    fn part(&self, sums: &ByKey<f64>, size: PartSize) -> Part {
+        Part { total: sums[self.keys.total(FunctionId::ROOT)], profiled: size.profiled, instances: size.instances }
     }
 
     fn sum_by_key(&self, self_values: &ByNode<f64>) -> ByKey<f64> {

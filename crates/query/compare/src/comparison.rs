@@ -40,6 +40,8 @@ pub struct Comparison {
     pub change: Option<f64>,
     /// A `change` up to this size is noise.
     pub noise: f64,
+    /// The same for a change of the cost of all instances together.
+    pub total_noise: f64,
     /// The relative change that all functions share. 0 if it is within noise, or if most of the work did not move together.
     pub common: f64,
     /// Whether some frames did not fit into memory.
@@ -76,6 +78,7 @@ impl Comparison {
         let mut comparison = Comparison {
             change: None,
             noise: 0.0,
+            total_noise: 0.0,
             common: 0.0,
             is_truncated: false,
             is_of_runs: false,
@@ -118,6 +121,7 @@ impl Comparison {
     fn explain(&mut self, stacks: Stacks, noise: &Noise, setting: &Setting) {
         self.change = Some(self.total(FunctionId::ROOT).ratio() / self.profiled.ratio() - 1.0);
         self.noise = noise.of_cost;
+        self.total_noise = noise.of_total;
         self.is_of_runs = self.are_runs(setting.runs, &stacks, noise);
         let expected = self.expected_scale();
         let moves = moves::undo(stacks, &self.names, &mut self.keys, &self.sums, noise, expected);

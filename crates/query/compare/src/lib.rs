@@ -48,7 +48,7 @@ mod sums;
 
 pub use call_sites::{CallSite, CallTree, call_sites};
 pub use causes::{MAX_CALLER_SHARE, STEADIER};
-pub use comparer::{Comparer, Located};
+pub use comparer::{Comparer, Located, PartSize};
 pub use comparison::{Comparison, MIN_CAUSE, may_be_missed};
 pub use explanation::{CauseStacks, Explanation, StackSet};
 pub use locator::CauseSite;

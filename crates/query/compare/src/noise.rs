@@ -17,6 +17,7 @@ use flamestore_model::QuantityKind;
 
 use crate::ids::{ByKey, KeyId, NodeId};
 use crate::sides::Sides;
+use crate::spread::CostOf;
 use crate::stacks::Stacks;
 use crate::sums::{Sums, deviance};
 use sampling::HeapSampling;
@@ -53,6 +54,8 @@ pub(crate) struct Noise {
     pub(crate) threshold: f64,
     /// A relative change of the cost of an instance up to this size is noise.
     pub(crate) of_cost: f64,
+    /// The same for the cost of all instances together.
+    pub(crate) of_total: f64,
     heap: Option<HeapSampling>,
     scatter: Scatter,
     splits: Splits,
@@ -77,7 +80,8 @@ impl Noise {
             compares_amounts: is_waiting || quantity == QuantityKind::Level,
             sample_weight: sampling.weight,
             threshold: threshold(tests),
-            of_cost: sampling.cost_noise(whole).max(splits.cost_noise()),
+            of_cost: sampling.cost_noise(whole).max(splits.cost_noise(CostOf::OneInstance)),
+            of_total: sampling.cost_noise(whole).max(splits.cost_noise(CostOf::AllInstances)),
             heap: sampling.heap,
             scatter: Scatter::measure(stacks, sampling.weight, splits.by_instance.is_measured()),
             splits,

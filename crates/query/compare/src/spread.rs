@@ -40,6 +40,25 @@ pub(crate) struct Part {
     pub(crate) total: f64,
     /// See [`Setting::profiled`](crate::Setting::profiled).
     pub(crate) profiled: f64,
+    /// The number of instances that its side had at its time.
+    pub(crate) instances: f64,
+}
+
+/// The cost whose variation is measured. If two pods take over the load of four, only that of one instance varies.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum CostOf {
+    OneInstance,
+    AllInstances,
+}
+
+impl Part {
+    /// Returns the divisor that turns the total into a cost.
+    fn divisor(&self, cost: CostOf) -> f64 {
+        match cost {
+            CostOf::OneInstance => self.profiled,
+            CostOf::AllInstances => self.profiled / self.instances,
+        }
+    }
 }
 
 #[derive(Debug, Clone, Copy, Default)]
@@ -161,14 +180,14 @@ impl Spread {
         classes
     }
 
-    pub(crate) fn cost_variance(&self) -> Option<CostVariance> {
+    pub(crate) fn cost_variance(&self, cost: CostOf) -> Option<CostVariance> {
         let parts: Vec<&Part> = self.parts.iter().filter(|part| part.profiled > 0.0).collect();
         if parts.len() < MIN_COST_PARTS {
             return None;
         }
         let total: f64 = parts.iter().map(|part| part.total).sum();
-        let profiled: f64 = parts.iter().map(|part| part.profiled).sum();
-        let squares: f64 = parts.iter().map(|part| (part.total / total - part.profiled / profiled).powi(2)).sum();
+        let divisor: f64 = parts.iter().map(|part| part.divisor(cost)).sum();
+        let squares: f64 = parts.iter().map(|part| (part.total / total - part.divisor(cost) / divisor).powi(2)).sum();
         let count = parts.len() as f64;
         Some(CostVariance { variance: squares * count * count / (count - 1.0), degrees_of_freedom: count - 1.0 })
     }
@@ -199,7 +218,7 @@ pub(crate) fn median(values: &mut [f64]) -> f64 {
 mod tests {
     use super::*;
 
-    const PART: Part = Part { total: 100.0, profiled: 1.0 };
+    const PART: Part = Part { total: 100.0, profiled: 1.0, instances: 1.0 };
 
     #[test]
     fn dispersion_and_cost_variance_match_a_calculation_by_hand() {
@@ -207,12 +226,14 @@ mod tests {
         for value in [10.0, 20.0] {
             spread.add(&vec![value].into(), PART);
         }
-        assert_eq!(spread.cost_variance(), None);
-        spread.add(&vec![30.0].into(), Part { profiled: 2.0, ..PART });
+        assert_eq!(spread.cost_variance(CostOf::OneInstance), None);
+        spread.add(&vec![30.0].into(), Part { profiled: 2.0, instances: 2.0, ..PART });
         // χ² is (10² + 0 + 10²) / (100 · 0.2 · 0.8) = 12.5, with two degrees of freedom.
         assert!((spread.dispersion(KeyId(0)).unwrap() - 6.25).abs() < 1e-9);
         // The totals differ from those at the mean cost by 25, 25 and -50 % of the mean total.
-        assert!((spread.cost_variance().unwrap().variance - 0.1875).abs() < 1e-9);
+        assert!((spread.cost_variance(CostOf::OneInstance).unwrap().variance - 0.1875).abs() < 1e-9);
+        // The last part has twice the instances at half the cost.
+        assert!(spread.cost_variance(CostOf::AllInstances).unwrap().variance < 1e-9);
     }
 
     #[test]

@@ -19,7 +19,7 @@ pub struct ComparisonAnswer {
     pub tone: Tone,
     /// Such as `1 function slower, 0 faster`.
     pub conclusion: String,
-    /// The cost of an instance and `conclusion` in one line. For runs, it is only `conclusion`.
+    /// `lead` and `conclusion` in one line. For runs, it is only `conclusion`.
     pub headline: String,
     /// The name of `breakdown.rest`. It is absent if the rest would only repeat the whole.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -38,13 +38,6 @@ pub struct ComparisonAnswer {
     pub are_runs: bool,
 }
 
-impl ComparisonAnswer {
-    /// Returns the figure of all instances, or of the whole run.
-    pub fn total(&self) -> Option<&Figure> {
-        self.lead.iter().chain(&self.second).find(|figure| figure.basis != Basis::Instance)
-    }
-}
-
 /// A measured change of all functions together.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "ComparisonFigure")]
@@ -54,7 +47,7 @@ pub struct Figure {
     pub after: f64,
     /// The relative change.
     pub change: f64,
-    /// Such as `total +98.0%: 1.00 cores → 1.98 cores, 2 → 4 instances`, or `cost per instance +20.0% (noise ±2.7%)`.
+    /// Such as `total +98.0% (noise ±2.7%), 1.00 cores → 1.98 cores, 2 → 4 instances`, or `cost per instance +20.0% (noise ±2.7%)`.
     pub text: String,
 }
 

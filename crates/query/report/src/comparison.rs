@@ -39,6 +39,9 @@ pub struct Report {
     pub total_change: Option<f64>,
     /// A `change` up to this size is noise.
     pub noise: f64,
+    /// A `totalChange` up to this size is noise. It is absent without that change, and for runs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub total_noise: Option<f64>,
     /// The relative change that all functions share, as load causes it. It is 0 if it is within noise, or if most of
     /// the work did not move together.
     pub common: f64,
@@ -82,6 +85,23 @@ pub struct Report {
     /// Only if the request has `graph`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub graph: Option<DifferenceGraph>,
+    /// The type is a gauge, of which Pyroscope's calls give [the mean](differences.md#gauges). `unequal-sides` does not concern them.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_means: bool,
+    /// A querier sets it, and the query-frontend removes it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(skip)]
+    pub evidence: Option<GateEvidence>,
+}
+
+/// The facts about the functions that a gate judges, whatever rows the request lists.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct GateEvidence {
+    /// All causes, and a large function of a compiler if there is one.
+    pub rows: Vec<Row>,
+    /// Some function has a notable share of both sides.
+    pub has_common_function: bool,
 }
 
 impl Report {
@@ -94,9 +114,10 @@ impl Report {
 
     /// Gives a cause another kind, because the requests of an endpoint explain it.
     pub fn excuse(&mut self, cause: &str, endpoint: String) {
-        if let Some(row) = self.rows.iter_mut().find(|row| row.name == cause) {
+        let of_evidence = self.evidence.iter_mut().flat_map(|evidence| &mut evidence.rows);
+        for row in self.rows.iter_mut().chain(of_evidence).filter(|row| row.name == cause) {
             row.kind = RowKind::Traffic;
-            row.endpoint = Some(endpoint);
+            row.endpoint = Some(endpoint.clone());
         }
         self.rows.sort_by_key(|row| !row.kind.is_cause());
         if let Some(Breakdown { causes, .. }) = &mut self.breakdown {
@@ -161,12 +182,16 @@ pub struct CauseCost {
 pub struct SideSummary {
     /// The plain sum of the samples.
     pub sum: i64,
-    /// The rate or level of all instances together. Like `instances`, it leaves out the minutes of a [rollout](findings.md#totals-of-versions).
+    /// The rate or level of all instances together.
     pub value: f64,
     /// The rate or level of one instance.
     pub cost: f64,
     pub instances: f64,
     pub coverage: f64,
+    /// Present if only [a part of the range](findings.md#the-compared-time) is compared. All figures of the report are then of that
+    /// time, except `coverage`, `marks` and the warnings about them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub time: Option<ComparedTime>,
     /// The length of the run, if the sides are [runs that end](findings.md#runs). A cost times this is its amount.
     /// `common`, `verdict`, and the `kind` and `change` of rows are then about amounts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -180,6 +205,14 @@ pub struct SideSummary {
     #[serde(default, with = "described", skip_serializing_if = "Marks::is_empty")]
     #[schemars(with = "Vec<Mark>")]
     pub marks: Marks,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ComparedTime {
+    pub from_ms: i64,
+    /// Excluded.
+    pub until_ms: i64,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

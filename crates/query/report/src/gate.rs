@@ -81,7 +81,7 @@ pub struct Doubt {
     pub reason: Cow<'static, str>,
     /// An instruction, without a period.
     pub remedy: Cow<'static, str>,
-    /// Profiles are missing, so every condition is undecided, and plain sums mislead too.
+    /// The right profiles are missing, so every condition is undecided, and plain sums mislead too.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub lacks_profiles: bool,
 }

@@ -28,7 +28,8 @@ pub mod wording;
 
 pub use comparison::words::{MAX_INSTANCE_RATIO, MIN_CALL_PART, SumLine, signed};
 pub use comparison::{
-    Amount, Amounts, Breakdown, Call, CauseCost, Conclusion, CostChange, Report, Row, RowKind, SideSummary, Warning,
+    Amount, Amounts, Breakdown, Call, CauseCost, ComparedTime, Conclusion, CostChange, GateEvidence, Report, Row,
+    RowKind, SideSummary, Warning,
 };
 
 /// Half the width of a 95 % confidence interval, in standard errors. The noise of a cost and the error of a share have this level.

@@ -4,7 +4,7 @@
 //!
 //! ```text
 //! lead        cost per instance +20.0% (noise ±0.5%)
-//! second      total -40.0%: 4.00 cores → 2.40 cores, 4 → 2 instances
+//! second      total -40.0% (noise ±0.5%), 4.00 cores → 2.40 cores, 4 → 2 instances
 //! conclusion  most functions grew alike
 //! rest        more load, or a slower machine
 //! ```
@@ -13,7 +13,7 @@
 
 mod caveats;
 mod conclusion;
-mod figures;
+pub(crate) mod figures;
 mod rest;
 #[cfg(test)]
 mod tests;
@@ -40,12 +40,12 @@ pub(crate) enum Sides {
 pub(crate) fn of(report: &Report, sides: Sides) -> ComparisonAnswer {
     let are_runs = sides == Sides::FilesOfRuns || report.is_of_runs();
     let conclusion = conclusion::sentence(report);
-    let headline = match figures::of_instance(report) {
-        Some(cost) if !are_runs => format!("{}: {conclusion}", cost.text),
-        _ => conclusion.clone(),
-    };
     let mut figures = figures::in_order(report, are_runs).into_iter();
     let lead = figures.next();
+    let headline = match &lead {
+        Some(lead) if !are_runs => format!("{}: {conclusion}", lead.text),
+        _ => conclusion.clone(),
+    };
     ComparisonAnswer {
         tone: conclusion::tone(report, lead.as_ref()),
         lead,
@@ -107,6 +107,13 @@ fn profile_type(report: &Report) -> Option<ProfileType> {
 
 fn is_wall_time(report: &Report) -> bool {
     profile_type(report).is_some_and(|it| WALL_TIME.includes(&it))
+}
+
+/// Returns whether the code without a cause has changed less in all instances together than in one instance.
+fn is_total_steadier(report: &Report) -> bool {
+    let of_instance = 1.0 + report.common;
+    let together = of_instance * (report.right.instances / report.left.instances);
+    together.ln().abs() < of_instance.ln().abs()
 }
 
 /// Returns whether the service was scaled between the sides. A canary beside nine pods is no scaling.

@@ -6,27 +6,30 @@
 //! |---|---|---|
 //! | concurrent, as with a canary | they share much of their time | the total of the service has no change |
 //! | runs that end | [`runs`] says so | their amounts are compared, and not their rates |
-//! | a service at two times | otherwise | each total is measured outside of a [`rollout`] |
+//! | a service at two times | otherwise | both the total and the cost of an instance have a change |
 //!
-//! After [`report`], the caller reads the endpoints of the causes, and [`requests`] corrects the report with them.
+//! Before it reads the stacks, the caller asks [`time`] which part of each range counts. After [`report`], the caller reads the endpoints of the causes, and [`requests`] corrects the report with them.
 
 pub mod benchmarks;
 pub mod requests;
-pub mod rollout;
+mod rollout;
 pub mod runs;
 pub mod side;
+mod standby;
+pub mod time;
 
 use flamestore_compare::{Comparer, Comparison, Setting, Side, Sides};
+use flamestore_flamegraph::quantity::Summary;
 use flamestore_model::meaning::is_waiting;
 use flamestore_model::measure::{Measure, is_estimate};
 use flamestore_model::senders::WarmUp;
 use flamestore_model::time::HOUR_MS;
 use flamestore_model::{ProfileType, QuantityKind};
-use flamestore_report::{Report, Row, RowKind, SideSummary, Warning};
+use flamestore_report::{ComparedTime, Report, Row, RowKind, SideSummary, Warning};
 
+use crate::gate::evidence;
 use crate::traffic::Traffic;
 use benchmarks::Benchmark;
-use rollout::Total;
 use side::SideFacts;
 
 /// A side with less coverage is incomplete. One whose range ends now, and that lacks only its newest seconds, is not.
@@ -54,8 +57,6 @@ pub struct Facts<'a> {
     pub profile_type: &'a ProfileType,
     pub sides: Sides<&'a SideFacts>,
     pub has_one_selector: bool,
-    /// Set for a side whose total a rollout has diluted.
-    pub outside_rollouts: Sides<Option<Total>>,
     /// Set if counts of requests cover both sides.
     pub traffic: Option<Sides<&'a Traffic>>,
 }
@@ -69,7 +70,7 @@ pub struct RowsWanted<'a> {
 
 pub struct Explained {
     pub report: Report,
-    /// All causes, whatever rows the report lists. They are empty without counts of requests, which alone need them.
+    /// All causes, whatever rows the report lists.
     pub causes: Vec<Row>,
 }
 
@@ -89,6 +90,8 @@ pub fn report(stacks: ComparedStacks, facts: Facts<'_>, wanted: RowsWanted<'_>) 
     let is_of_uncounted_runs = comparison.is_of_runs && facts.traffic.is_none();
     let kinds = facts.sides.map(|side| side.labels.run);
     let advice = if is_of_uncounted_runs { benchmarks::advice(benchmark, kinds, sums.ratio()) } else { None };
+    let has_total = comparison.change.is_some() && !concurrent;
+    let causes = comparison.causes();
     let report = Report {
         profile_type: facts.profile_type.to_string(),
         unit: facts.profile_type.sample_unit.clone(),
@@ -97,12 +100,13 @@ pub fn report(stacks: ComparedStacks, facts: Facts<'_>, wanted: RowsWanted<'_>) 
         right: summaries.after,
         requests: None,
         change: comparison.change,
-        total_change: (comparison.change.is_some() && !concurrent).then_some(totals.ratio() - 1.0),
+        total_change: has_total.then_some(totals.ratio() - 1.0),
         noise: comparison.noise,
+        total_noise: (has_total && !comparison.is_of_runs).then_some(comparison.total_noise),
         common: comparison.common,
         concurrent,
         verdict: comparison.verdict(),
-        warnings: warnings(&comparison, facts.sides, profiled),
+        warnings: warnings(&comparison, facts.sides, sums),
         functions: comparison.functions(),
         matched,
         rows,
@@ -115,14 +119,26 @@ pub fn report(stacks: ComparedStacks, facts: Facts<'_>, wanted: RowsWanted<'_>) 
         swapped: false,
         are_endpoints: false,
         graph: None,
+        has_means: false,
+        evidence: Some(evidence::of(&comparison, &causes)),
     };
-    let causes = if facts.traffic.is_some() { comparison.causes() } else { Vec::new() };
     Explained { report, causes }
 }
 
 /// Returns the divisor that turns the sum of some profiles into the cost of an instance. For a rate, it is their time.
 pub fn profiled(sum: f64, cost: f64) -> f64 {
     if cost > 0.0 { sum / cost } else { 0.0 }
+}
+
+fn are_concurrent(sides: Sides<Summary>) -> bool {
+    let lengths_ms = sides.map(|side| side.last_ms.saturating_sub(side.first_ms) as f64);
+    let shared_ms = shared_ms(sides);
+    shared_ms > 0.0 && shared_ms >= MIN_CONCURRENT * lengths_ms.before.min(lengths_ms.after)
+}
+
+/// It is negative if there is a gap between the sides.
+fn shared_ms(Sides { before, after }: Sides<Summary>) -> f64 {
+    before.last_ms.min(after.last_ms).saturating_sub(before.first_ms.max(after.first_ms)) as f64
 }
 
 impl Facts<'_> {
@@ -148,20 +164,12 @@ impl Facts<'_> {
 
     /// The files of two load tests can overlap in time, because they are pushed one after the other. They are not concurrent.
     fn are_concurrent(self) -> bool {
-        let shorter_ms = self.sides.before.length_ms().min(self.sides.after.length_ms());
-        let shared_ms = self.shared_ms();
-        !self.traffic.is_some_and(requests::are_stated) && shared_ms > 0.0 && shared_ms >= MIN_CONCURRENT * shorter_ms
+        !self.traffic.is_some_and(requests::are_stated) && are_concurrent(self.sides.map(|side| side.summary))
     }
 
     fn have_same_time(self) -> bool {
         let longer_ms = self.sides.before.length_ms().max(self.sides.after.length_ms());
-        self.shared_ms() >= MIN_SAME_TIME * longer_ms
-    }
-
-    /// It is negative if there is a gap between the sides.
-    fn shared_ms(self) -> f64 {
-        let Sides { before, after } = self.sides.map(|side| side.summary);
-        before.last_ms.min(after.last_ms).saturating_sub(before.first_ms.max(after.first_ms)) as f64
+        shared_ms(self.sides.map(|side| side.summary)) >= MIN_SAME_TIME * longer_ms
     }
 
     fn are_same_processes(self) -> bool {
@@ -180,25 +188,22 @@ impl Facts<'_> {
     }
 
     fn summary(self, side: Side, comparison: &Comparison, profiled: f64) -> SideSummary {
-        let summary = self.sides[side].summary;
+        let facts = self.sides[side];
+        let summary = facts.summary;
         let whole = comparison.whole();
         let sums = Sides { before: whole.left.sum, after: whole.right.sum };
-        // A canary has only some pods on purpose, and a run counts from its start to its end.
-        let keeps_all_time = self.are_concurrent() || comparison.is_of_runs;
-        let total = match self.outside_rollouts[side] {
-            Some(total) if !keeps_all_time => total,
-            _ => Total { value: summary.mean, instances: summary.instances },
-        };
+        let narrowed = facts.before_narrowing.and(facts.range_ms.as_ref());
         SideSummary {
             sum: sums[side],
-            value: total.value,
+            value: summary.mean,
             cost: summary.per_instance,
-            instances: total.instances,
-            coverage: summary.coverage,
+            instances: summary.instances,
+            coverage: facts.of_whole_range().coverage,
+            time: narrowed.map(|time| ComparedTime { from_ms: time.start, until_ms: time.end }),
             run_seconds: comparison.is_of_runs.then_some(profiled),
             estimated: is_estimate(summary.measured_share()),
-            sparse: crate::trend::is_sparse(&summary),
-            marks: summary.marks,
+            sparse: crate::trend::is_sparse(&facts.of_whole_range()),
+            marks: facts.of_whole_range().marks,
         }
     }
 }
@@ -209,11 +214,16 @@ fn add_growth_per_hour(rows: &mut [Row], hours: f64) {
     }
 }
 
-fn warnings(comparison: &Comparison, sides: Sides<&SideFacts>, profiled: Sides<f64>) -> Vec<Warning> {
+/// The warnings about gaps and sums are those of the whole ranges, because other calls read these.
+fn warnings(comparison: &Comparison, sides: Sides<&SideFacts>, sums: Sides<f64>) -> Vec<Warning> {
+    let profiled = Sides::from_fn(|side| match sides[side].before_narrowing {
+        Some(whole) => profiled(whole.sum, whole.per_instance),
+        None => profiled(sums[side], sides[side].summary.per_instance),
+    });
     let is_unequal = profiled.before.max(profiled.after) > MAX_PROFILED_RATIO * profiled.before.min(profiled.after);
     let all = [
-        (sides.before.summary.coverage < MIN_COVERAGE).then_some(Warning::LeftIncomplete),
-        (sides.after.summary.coverage < MIN_COVERAGE).then_some(Warning::RightIncomplete),
+        (sides.before.of_whole_range().coverage < MIN_COVERAGE).then_some(Warning::LeftIncomplete),
+        (sides.after.of_whole_range().coverage < MIN_COVERAGE).then_some(Warning::RightIncomplete),
         (is_unequal && comparison.change.is_some()).then_some(Warning::UnequalSides),
         comparison.is_truncated.then_some(Warning::Truncated),
         comparison.is_warming_up.then_some(Warning::WarmingUp),
@@ -231,13 +241,7 @@ mod tests {
     use crate::traffic::tests::cpu;
 
     fn facts<'a>(profile_type: &'a ProfileType, before: &'a SideFacts, after: &'a SideFacts) -> Facts<'a> {
-        Facts {
-            profile_type,
-            sides: Sides { before, after },
-            has_one_selector: false,
-            outside_rollouts: Sides::default(),
-            traffic: None,
-        }
+        Facts { profile_type, sides: Sides { before, after }, has_one_selector: false, traffic: None }
     }
 
     /// Each side has one function, which is always on the CPU.
@@ -277,16 +281,5 @@ mod tests {
         let mut after = side(60..110, 3.0);
         after.summary.coverage = 0.83;
         assert_eq!(warnings(&after), [Warning::RightIncomplete, Warning::UnequalSides]);
-    }
-
-    #[test]
-    fn a_total_outside_of_a_rollout_replaces_the_mean_unless_the_sides_are_concurrent() {
-        let outside_rollouts = Sides { before: None, after: Some(Total { value: 4.5e9, instances: 3.0 }) };
-        let report =
-            |after: &SideFacts| report_of(Facts { outside_rollouts, ..facts(&cpu(), &side(0..60, 3.0), after) });
-        let deploy = report(&side(58..63, 2.4));
-        assert_eq!((deploy.total_change, deploy.right.instances), (Some(0.5), 3.0));
-        let canary = report(&side(50..63, 1.5));
-        assert_eq!((canary.total_change, canary.right.instances), (None, 1.5));
     }
 }

@@ -13,4 +13,5 @@ pub fn complete(report: &mut Report, gate: &ComparisonGate) {
     report.conditions = gate.results(report);
     report.answer = answer::of(report, gate.sides());
     row_notes::add(report);
+    report.evidence = None;
 }

@@ -4,16 +4,17 @@
 //!
 //! | the sides are | measured | rules |
 //! |---|---|---|
-//! | services | the slower functions, the cost of an instance, and that of a request | `services.rs` |
+//! | services | the slower functions, the leading figure, and the cost of a request | `services.rs` |
 //! | runs that did the same work | their totals | `runs.rs` |
 //! | runs of a benchmark with a fixed time | the time of an iteration that its tool has printed | `iterations.rs` |
 //!
-//! If profiles are missing, every condition is undecided, whatever was measured.
+//! If profiles are missing, or two files are of different programs, every condition is undecided, whatever was measured.
 //!
 //! The report also lists each doubt that leaves `regression>N%` undecided for some N, with or without conditions. So no
 //! client can name a slower function without the doubt that a gate would have.
 
 mod doubts;
+pub(crate) mod evidence;
 #[cfg(test)]
 pub(crate) mod fixtures;
 mod iterations;
@@ -33,7 +34,8 @@ use crate::answer::Sides;
 
 const MAX_CONDITIONS: usize = 20;
 const MAX_CONDITION_BYTES: usize = 200;
-/// The conditions add up the slower functions, so a report must have a row for each. Causes are the first rows.
+/// The conditions add up the slower functions, and a querier of the previous release gives only the rows that are asked for.
+/// Causes are the first rows.
 const MIN_ROWS: usize = 500;
 
 /// The conditions of a request, and the files of its sides. The default has neither.
@@ -103,6 +105,9 @@ impl ComparisonGate {
         if report.change.is_none() {
             return vec![doubts::EMPTY_SIDE];
         }
+        if self.files.is_some() && evidence::are_of_different_programs(report) {
+            return vec![doubts::DIFFERENT_PROGRAMS];
+        }
         let mut found = doubts::of_profiles(report);
         match self.rules(report) {
             Rules::Services => found.extend(services::doubt(report)),
@@ -168,7 +173,7 @@ fn parse(text: &str) -> Result<(GateCondition, JudgedChange), Fault> {
 
 /// Returns whether the counted requests differ in more than their number, as in two load tests with another mix.
 fn has_other_traffic(report: &Report) -> bool {
-    if report.rows.iter().any(|row| row.kind == RowKind::Traffic) {
+    if evidence::rows(report).iter().any(|row| row.kind == RowKind::Traffic) {
         return true;
     }
     let Some(requests) = &report.requests else { return false };

@@ -12,6 +12,8 @@ use flamestore_flamegraph::quantity::QuantitySeries;
 use flamestore_model::senders::PROCESS_LABELS;
 use flamestore_model::time::MINUTE_MS;
 
+use crate::labels::group_value;
+
 /// Maximum number of groups that are examined. The smaller groups beyond it are left out.
 pub const MAX_INSTANCES: usize = 40;
 /// A pod that needs 10 % more is no outlier, however steady that is.
@@ -75,19 +77,15 @@ pub fn find(groups: &[QuantitySeries], step_ms: i64) -> Vec<Outlier> {
 /// Returns the first of the usual labels that has several values.
 fn label_of_instances(groups: &[QuantitySeries]) -> Option<&'static str> {
     PROCESS_LABELS.into_iter().find(|label| {
-        let values = BTreeSet::from_iter(groups.iter().filter_map(|group| value_of(group, label)));
+        let values = BTreeSet::from_iter(groups.iter().filter_map(|group| group_value(group, label)));
         values.len() > 1
     })
-}
-
-fn value_of<'a>(group: &'a QuantitySeries, label: &str) -> Option<&'a str> {
-    group.labels.iter().find(|(name, _)| name == label).map(|(_, value)| value.as_str())
 }
 
 fn joined_by<'a>(groups: &'a [QuantitySeries], label: &str) -> Vec<Instance<'a>> {
     let mut by_name = BTreeMap::<&str, BTreeMap<i64, Load>>::new();
     for group in groups {
-        let loads = by_name.entry(value_of(group, label).unwrap_or_default()).or_default();
+        let loads = by_name.entry(group_value(group, label).unwrap_or_default()).or_default();
         for point in &group.points {
             let load = loads.entry(point.time_ms).or_default();
             load.cost += point.value;

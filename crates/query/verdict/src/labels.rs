@@ -130,6 +130,10 @@ pub fn group_name(group: &QuantitySeries) -> &str {
     group.labels.first().map_or("", |(_, value)| value)
 }
 
+pub fn group_value<'a>(group: &'a QuantitySeries, label: &str) -> Option<&'a str> {
+    group.labels.iter().find(|(name, _)| name == label).map(|(_, value)| value.as_str())
+}
+
 pub fn labels_of(set: &LabelSet) -> Labels {
     Labels::from_pairs(set.iter().map(|label| (&*label.name, &*label.value)))
 }

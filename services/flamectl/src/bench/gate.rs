@@ -3,12 +3,11 @@
 use flamestore_model::measure::Measure;
 use flamestore_report::RowKind;
 use flamestore_report::condition::{GateCondition, JudgedChange, LimitUnit, What};
-use flamestore_report::gate::{Doubt, listed};
+use flamestore_report::gate::{ConditionOutcome, ConditionResult, Doubt, listed};
 
 use super::report::change_words;
 use super::timings::{Row, Timings};
 use crate::diff::SameWork;
-use crate::diff::verdict::{Outcome, Verdict};
 use crate::failure::Failure;
 
 const NANOS: Measure = Measure::Time(1e-9);
@@ -72,7 +71,7 @@ impl<'a> Gate<'a> {
     }
 
     /// Without `profiles`, the conditions on them have no verdict.
-    pub(super) fn verdicts(&self, timings: &Timings, profiles: Option<&SameWork>) -> Vec<Verdict> {
+    pub(super) fn verdicts(&self, timings: &Timings, profiles: Option<&SameWork>) -> Vec<ConditionResult> {
         let cause = profiles.and_then(first_cause);
         let mut of_profiles = profiles.into_iter().flat_map(|it| it.verdicts.iter().cloned());
         let judge = |condition: &GateCondition| match is_timed(condition) {
@@ -123,33 +122,35 @@ fn answers<'a>(condition: &GateCondition, timings: &'a Timings) -> Vec<Answer<'a
     }]
 }
 
-fn verdict(condition: &GateCondition, timings: &Timings, cause: Option<&str>) -> Verdict {
+fn verdict(condition: &GateCondition, timings: &Timings, cause: Option<&str>) -> ConditionResult {
     let mut answers = answers(condition, timings);
     answers.sort_by(|a, b| b.row.pairs.change().total_cmp(&a.row.pairs.change()));
     let (open, decided): (Vec<_>, Vec<_>) = answers.into_iter().partition(|it| it.certainty == Certainty::None);
     let (holding, passing): (Vec<_>, Vec<_>) = decided.into_iter().partition(|it| it.holds);
     let (mut outcome, named) = match (&holding[..], &open[..]) {
-        ([], []) => (Outcome::Passes, &passing[..passing.len().min(1)]),
-        ([], open) => (Outcome::Undecided(NOISE), open),
-        (holding, _) => (Outcome::Holds, holding),
+        ([], []) => (ConditionOutcome::Passes, &passing[..passing.len().min(1)]),
+        ([], open) => (ConditionOutcome::Undecided, open),
+        (holding, _) => (ConditionOutcome::Holds, holding),
     };
+    let mut doubt = (outcome == ConditionOutcome::Undecided).then_some(NOISE);
     let words = |answer: &Answer<'_>| format!("{} {}", answer.row.name(), change_words(answer.row));
-    let mut says = listed(&Vec::from_iter(named.iter().map(words)));
-    if outcome == Outcome::Passes && passing.len() > 1 {
-        says += &format!(", the highest of {} benchmarks", passing.len());
+    let mut text = listed(&Vec::from_iter(named.iter().map(words)));
+    if outcome == ConditionOutcome::Passes && passing.len() > 1 {
+        text += &format!(", the highest of {} benchmarks", passing.len());
     }
     if let Some(cause) = cause.filter(|_| holding.iter().any(|it| it.row.pairs.change() > 0.0)) {
-        says += &format!("; slower: {cause}");
+        text += &format!("; slower: {cause}");
     }
     let missing = &timings.unpaired[0];
     if !missing.is_empty() {
-        says += &format!("; only before: {}", listed(missing));
-        if outcome == Outcome::Passes {
-            outcome = Outcome::Undecided(MISSING_BENCHMARK);
+        text += &format!("; only before: {}", listed(missing));
+        if outcome == ConditionOutcome::Passes {
+            outcome = ConditionOutcome::Undecided;
+            doubt = Some(MISSING_BENCHMARK);
         }
     }
     let found = holding.iter().map(|it| it.row.name()).collect();
-    Verdict { condition: condition.to_string(), outcome, found, is_known: true, says }
+    ConditionResult { condition: condition.to_string(), outcome, found, text, doubt }
 }
 
 fn first_cause(profiles: &SameWork) -> Option<String> {
@@ -162,21 +163,23 @@ fn first_cause(profiles: &SameWork) -> Option<String> {
 mod tests {
     use std::time::Duration;
 
+    use flamestore_report::gate::ConditionOutcome::{Holds, Passes, Undecided};
+
     use super::*;
     use crate::bench::timings::tests::run_of;
     use crate::bench::timings::{Commands, Run};
 
-    const UNDECIDED: Outcome = Outcome::Undecided(NOISE);
-
     /// Returns the outcome of ten pairs, and whether it is certain. `after` gets +1 and -1 in turn.
-    fn judged(condition: &str, before: &Run, after: impl Fn(f64) -> Run) -> (Outcome, bool) {
+    fn judged(condition: &str, before: &Run, after: impl Fn(f64) -> Run) -> (ConditionOutcome, bool) {
         let mut timings = Timings::new([before.clone(), after(1.0)], Commands::Equal).unwrap();
         for sign in [-1.0, 1.0].into_iter().cycle().take(9) {
             timings.add(&[before.clone(), after(sign)]).unwrap();
         }
         let conditions = [GateCondition::parse(condition).unwrap()];
         let gate = Gate::new(&conditions).unwrap();
-        (gate.verdicts(&timings, None)[0].outcome.clone(), gate.is_certain(&timings))
+        let result = gate.verdicts(&timings, None).remove(0);
+        assert_eq!(result.doubt, (result.outcome == Undecided).then_some(NOISE));
+        (result.outcome, gate.is_certain(&timings))
     }
 
     fn run(wall: f64, cpu: f64) -> Run {
@@ -188,21 +191,21 @@ mod tests {
         let of = |condition, mean: f64, noise: f64| {
             judged(condition, &run_of(&[("a", 1e6)]), |sign| run_of(&[("a", 1e6 * (mean + sign * noise))]))
         };
-        assert_eq!(of("regression>5%", 1.1, 0.01), (Outcome::Holds, true));
-        assert_eq!(of("regression>5%", 1.0, 0.01), (Outcome::Passes, true));
-        assert_eq!(of("regression>5%", 0.5, 0.1), (Outcome::Passes, true));
-        assert_eq!(of("regression>5%", 1.06, 0.02), (Outcome::Holds, false));
-        assert_eq!(of("regression>5%", 1.04, 0.02), (Outcome::Passes, false));
-        assert_eq!(of("regression>5%", 1.1, 0.2), (UNDECIDED, false));
-        assert_eq!(of("total<-10%", 0.5, 0.01), (Outcome::Holds, true));
-        assert_eq!([of("total>1ms", 2.2, 0.01).0, of("total>1ms", 1.8, 0.01).0], [Outcome::Holds, Outcome::Passes]);
+        assert_eq!(of("regression>5%", 1.1, 0.01), (Holds, true));
+        assert_eq!(of("regression>5%", 1.0, 0.01), (Passes, true));
+        assert_eq!(of("regression>5%", 0.5, 0.1), (Passes, true));
+        assert_eq!(of("regression>5%", 1.06, 0.02), (Holds, false));
+        assert_eq!(of("regression>5%", 1.04, 0.02), (Passes, false));
+        assert_eq!(of("regression>5%", 1.1, 0.2), (Undecided, false));
+        assert_eq!(of("total<-10%", 0.5, 0.01), (Holds, true));
+        assert_eq!([of("total>1ms", 2.2, 0.01).0, of("total>1ms", 1.8, 0.01).0], [Holds, Passes]);
     }
 
     #[test]
     fn one_slower_benchmark_fails_and_one_noisy_benchmark_does_not_pass() {
         let before = run_of(&[("a", 1.0), ("b", 1.0)]);
         let of = |a: f64| judged("regression>5%", &before, |sign| run_of(&[("a", a), ("b", 1.0 + sign * 0.3)]));
-        assert_eq!([of(1.2), of(1.0)], [(Outcome::Holds, true), (UNDECIDED, false)]);
+        assert_eq!([of(1.2), of(1.0)], [(Holds, true), (Undecided, false)]);
     }
 
     #[test]
@@ -210,13 +213,13 @@ mod tests {
         let of = |wall: f64, noise: f64, cpu: f64| {
             judged("regression>5%", &run(1.0, 0.5), |sign| run(wall + sign * noise, 0.5 * cpu))
         };
-        assert_eq!(of(1.2, 0.3, 1.2), (Outcome::Holds, true));
-        assert_eq!(of(1.0, 0.3, 1.0), (Outcome::Passes, false));
+        assert_eq!(of(1.2, 0.3, 1.2), (Holds, true));
+        assert_eq!(of(1.0, 0.3, 1.0), (Passes, false));
         // It waits longer.
-        assert_eq!([of(1.2, 0.01, 1.0), of(1.2, 0.3, 1.0)], [(Outcome::Holds, true), (UNDECIDED, false)]);
+        assert_eq!([of(1.2, 0.01, 1.0), of(1.2, 0.3, 1.0)], [(Holds, true), (Undecided, false)]);
         // It uses more threads.
-        assert_eq!(of(0.7, 0.01, 1.4), (Outcome::Passes, true));
+        assert_eq!(of(0.7, 0.01, 1.4), (Passes, true));
         let mostly_waiting = judged("regression>5%", &run(1.0, 0.001), |sign| run(1.2 + sign * 0.3, 0.002));
-        assert_eq!(mostly_waiting, (UNDECIDED, false));
+        assert_eq!(mostly_waiting, (Undecided, false));
     }
 }

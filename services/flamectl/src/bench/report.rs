@@ -5,6 +5,7 @@ use std::path::Path;
 
 use clap::ValueEnum;
 use flamestore_model::measure::Measure;
+use flamestore_report::gate::{ConditionOutcome, ConditionResult};
 use flamestore_report::signed;
 use serde_json::{Value, json};
 
@@ -12,8 +13,7 @@ use super::interval::Interval;
 use super::timings::{RISK, Row, Timings};
 use crate::columns::{Lines, plain};
 use crate::diff::markdown::{cell, code, write_verdicts};
-use crate::diff::verdict::{self, Outcome, Verdict};
-use crate::diff::{self, SameWork};
+use crate::diff::{self, SameWork, verdict};
 use crate::failure::Failure;
 use crate::output::Output;
 use crate::paint::Paint;
@@ -85,7 +85,7 @@ pub(super) struct Results<'a> {
     pub(super) timings: &'a Timings,
     pub(super) comparison: Option<&'a SameWork>,
     pub(super) profiled_runs: u32,
-    pub(super) verdicts: &'a [Verdict],
+    pub(super) verdicts: &'a [ConditionResult],
 }
 
 impl Results<'_> {
@@ -245,15 +245,15 @@ pub(super) fn progress(timings: &Timings) -> String {
 }
 
 /// Returns the result of the timed runs in one line. The profiles can take longer than these runs, and do not change it.
-pub(super) fn before_profiles(timings: &Timings, verdicts: &[Verdict]) -> String {
+pub(super) fn before_profiles(timings: &Timings, verdicts: &[ConditionResult]) -> String {
     let mut line = if verdicts.is_empty() { progress(timings) } else { runs(timings.runs) };
     for verdict in verdicts {
         let outcome = match verdict.outcome {
-            Outcome::Holds => "fails",
-            Outcome::Passes => "passes",
-            Outcome::Undecided(_) => "is undecided",
+            ConditionOutcome::Holds => "fails",
+            ConditionOutcome::Passes => "passes",
+            ConditionOutcome::Undecided => "is undecided",
         };
-        line += &format!("; '{}' {outcome}: {}", verdict.condition, plain(&verdict.says));
+        line += &format!("; '{}' {outcome}: {}", verdict.condition, plain(&verdict.text));
     }
     line + ". Profiling further runs for the cause"
 }

@@ -58,12 +58,6 @@ pub(crate) struct Changes {
 }
 
 impl Changes {
-    /// Returns whether no function has a twentieth of both sides. Versions of one program share at least their entry.
-    pub(crate) fn are_of_different_programs(&self) -> bool {
-        let is_common = |total: Pair| total.left >= self.whole.left / 20 && total.right >= self.whole.right / 20;
-        !self.rows.iter().any(|row| is_common(row.total))
-    }
-
     pub(crate) fn of(left: &FunctionTable, right: &FunctionTable) -> Changes {
         let mut by_name: BTreeMap<&str, (Pair, Pair)> = BTreeMap::new();
         for row in &left.rows {
@@ -150,7 +144,6 @@ mod tests {
         let left = tree(&["run (a.py:3);parse (a.py:6);parse (a.py:8) 40", "run (a.py:4);parse (b.py:1) 60"]);
         let right = tree(&["run (a.py:4);parse (a.py:7);parse (a.py:9) 90", "run (a.py:5);parse (b.py:1) 60"]);
         let changes = Changes::of_stacks([left, right], &["parse", "nobody"]);
-        assert!(!changes.are_of_different_programs());
         assert_eq!(
             Vec::from_iter(changes.rows.iter().map(|row| &*row.name)),
             ["parse (a.py)", "run (a.py)", "parse (b.py)"]

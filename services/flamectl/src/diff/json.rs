@@ -6,11 +6,12 @@ use std::io;
 
 use flamestore_model::frame::{function_of, split_label};
 use flamestore_report::Report;
+use flamestore_report::gate::{ConditionOutcome, ConditionResult};
 use serde_json::{Value, json};
 
 use crate::diff::Compared;
 use crate::diff::changes::Pair;
-use crate::diff::verdict::{Outcome, Verdict};
+use crate::diff::verdict::{holds, is_known};
 use crate::merged::Selection;
 
 /// Returns an object with both selections and their totals, the functions of both sides, and the conditions. The
@@ -19,7 +20,7 @@ use crate::merged::Selection;
 pub(crate) fn object(
     compared: &Compared,
     report: Option<&Report>,
-    verdicts: &[Verdict],
+    verdicts: &[ConditionResult],
     is_swapped: bool,
 ) -> io::Result<Value> {
     let whole = compared.changes.whole;
@@ -60,7 +61,7 @@ pub(crate) fn object(
 }
 
 /// Returns the results of conditions that were judged without profiles.
-pub(crate) fn conditions(verdicts: &[Verdict]) -> Value {
+pub(crate) fn conditions(verdicts: &[ConditionResult]) -> Value {
     verdicts.iter().map(|verdict| condition(verdict, &ProfileNames(HashSet::new()))).collect()
 }
 
@@ -76,13 +77,13 @@ impl ProfileNames<'_> {
     }
 }
 
-fn condition(verdict: &Verdict, names: &ProfileNames<'_>) -> Value {
-    let Verdict { condition, is_known, .. } = verdict;
+fn condition(verdict: &ConditionResult, names: &ProfileNames<'_>) -> Value {
     let mut seen = HashSet::new();
     let found = verdict.found.iter().map(|name| names.without_label(name));
     let found = Vec::from_iter(found.filter(|name| seen.insert(*name)));
-    let mut object = json!({"condition": condition, "holds": verdict.holds(), "for": found, "known": is_known});
-    if matches!(verdict.outcome, Outcome::Undecided(_)) {
+    let mut object =
+        json!({"condition": verdict.condition, "holds": holds(verdict), "for": found, "known": is_known(verdict)});
+    if verdict.outcome == ConditionOutcome::Undecided {
         object["undecided"] = true.into();
     }
     object

@@ -4,10 +4,11 @@ use std::io::{self, Write};
 
 use flamestore_model::meaning::Meaning;
 use flamestore_model::measure::Column;
+use flamestore_report::gate::{ConditionOutcome, ConditionResult};
 use flamestore_report::{CostChange, Report};
 
-use super::table::{footnotes, truncation};
-use super::verdict::{Outcome, Verdict};
+use super::table::{figure_beside_headline, footnotes, truncation};
+use super::verdict::is_known;
 use crate::columns::plain;
 use crate::merged::Selection;
 
@@ -19,7 +20,7 @@ pub(super) fn write(
     out: &mut dyn Write,
     selection: &Selection,
     report: &Report,
-    verdicts: &[Verdict],
+    verdicts: &[ConditionResult],
 ) -> io::Result<()> {
     let answer = &report.answer;
     let profile_type = &selection.profile_type;
@@ -29,13 +30,16 @@ pub(super) fn write(
     for line in &answer.traffic {
         writeln!(out, "{}\n", line.words(code))?;
     }
-    if let Some(total) = answer.total() {
-        // Otherwise the title has the noise.
+    if let Some(figure) = figure_beside_headline(answer) {
+        // The other figures have their noise in their text.
         let noise = report.is_of_runs().then(|| format!(" (noise ±{:.1}%)", report.noise * 100.0));
-        writeln!(out, "{}{}\n", plain(&total.text), noise.unwrap_or_default())?;
+        writeln!(out, "{}{}\n", plain(&figure.text), noise.unwrap_or_default())?;
     }
     for iteration in &report.iterations {
         writeln!(out, "{}\n", code(&iteration.text))?;
+    }
+    for doubt in &answer.doubts {
+        writeln!(out, "{}\n", plain(doubt))?;
     }
     write_verdicts(out, verdicts)?;
     write_functions(out, selection, report)?;
@@ -46,15 +50,15 @@ pub(super) fn write(
     Ok(())
 }
 
-pub(crate) fn write_verdicts(out: &mut dyn Write, verdicts: &[Verdict]) -> io::Result<()> {
+pub(crate) fn write_verdicts(out: &mut dyn Write, verdicts: &[ConditionResult]) -> io::Result<()> {
     for verdict in verdicts {
         let word = match verdict.outcome {
-            Outcome::Holds => "**Failed**",
-            Outcome::Undecided(_) => "**Undecided**",
-            Outcome::Passes if verdict.is_known => "Passed",
-            Outcome::Passes => "**Warning**",
+            ConditionOutcome::Holds => "**Failed**",
+            ConditionOutcome::Undecided => "**Undecided**",
+            ConditionOutcome::Passes if is_known(verdict) => "Passed",
+            ConditionOutcome::Passes => "**Warning**",
         };
-        writeln!(out, "{word} {}: {}\n", code(&verdict.condition), code(&verdict.says))?;
+        writeln!(out, "{word} {}: {}\n", code(&verdict.condition), code(&verdict.text))?;
     }
     Ok(())
 }

@@ -4,10 +4,10 @@ use std::io::{self, Write};
 
 use flamestore_report::Report;
 use flamestore_report::condition::GateCondition;
+use flamestore_report::gate::ConditionResult;
 use serde_json::Value;
 
-use super::verdict::{self, Verdict};
-use super::{Compared, explained, json, markdown, table};
+use super::{Compared, explained, json, markdown, table, verdict};
 use crate::failure::Failure;
 use crate::local::{self, Layout, Loaded, PrivateServer, WorkOptions};
 use crate::merged::{Selection, Weights};
@@ -18,7 +18,7 @@ use crate::{links, selector};
 pub(crate) struct SameWork {
     pub(crate) sides: [Selection; 2],
     pub(crate) report: Report,
-    pub(crate) verdicts: Vec<Verdict>,
+    pub(crate) verdicts: Vec<ConditionResult>,
     compared: Compared,
 }
 
@@ -53,7 +53,7 @@ impl SameWork {
         markdown::write_functions(out, &self.sides[1], &self.report)
     }
 
-    pub(crate) fn json(&self, verdicts: &[Verdict]) -> io::Result<Value> {
+    pub(crate) fn json(&self, verdicts: &[ConditionResult]) -> io::Result<Value> {
         json::object(&self.compared, Some(&self.report), verdicts, false)
     }
 

@@ -2,18 +2,21 @@
 
 use flamestore_model::measure::{Measure, percent};
 use flamestore_report::condition::{GateCondition, LimitUnit, SumColumn, What};
-use flamestore_report::gate::{TOTAL, listed};
+use flamestore_report::gate::{ConditionOutcome, ConditionResult, Doubt, TOTAL, listed};
 
 use crate::diff::changes::{Change, Changes, Pair};
-use crate::diff::verdict::{Outcome, Verdict};
 use crate::failure::Failure;
+
+/// A function that is on neither side has not changed, so this doubt leaves its condition decided.
+pub(super) const UNKNOWN_FUNCTION: Doubt =
+    Doubt::new("unknown-function", "neither side has the function", "Check its name");
 
 /// Returns `None` for a condition that the server judges. Fails if its unit does not match the profile.
 pub(super) fn judge(
     condition: &GateCondition,
     changes: &Changes,
     measure: Measure,
-) -> Result<Option<Verdict>, Failure> {
+) -> Result<Option<ConditionResult>, Failure> {
     let verdict = match &condition.what {
         What::Finding(_) => return Ok(None),
         What::Whole => judge_sums(condition, vec![(TOTAL, changes.whole)], changes, measure)?,
@@ -23,7 +26,11 @@ pub(super) fn judge(
             let verdict = judge_sums(condition, vec![(name, pair)], changes, measure)?;
             match change {
                 Some(_) => verdict,
-                None => Verdict { is_known: false, says: format!("neither side knows {name}"), ..verdict },
+                None => ConditionResult {
+                    doubt: Some(UNKNOWN_FUNCTION),
+                    text: format!("neither side knows {name}"),
+                    ..verdict
+                },
             }
         }
         What::AnyFunction(column) => {
@@ -47,7 +54,7 @@ fn judge_sums(
     mut tested: Vec<(&str, Pair)>,
     changes: &Changes,
     measure: Measure,
-) -> Result<Verdict, Failure> {
+) -> Result<ConditionResult, Failure> {
     let limit = match &condition.unit {
         LimitUnit::Percent | LimitUnit::Points => condition.number,
         LimitUnit::Amount(unit) => measure
@@ -72,18 +79,18 @@ fn judge_sums(
     let only = tested.first().filter(|_| !matches!(condition.what, What::AnyFunction(_))).map(|(_, pair)| *pair);
     tested.retain(|(_, pair)| holds(*pair));
     tested.sort_by_key(|(_, pair)| std::cmp::Reverse(pair.change().unsigned_abs()));
-    let says = match only {
+    let text = match only {
         Some(pair) => show(pair),
         None if tested.is_empty() => "no function".to_owned(),
         None => listed(&tested.iter().map(|(name, pair)| format!("{name} ({})", show(*pair))).collect::<Vec<_>>()),
     };
     let found: Vec<String> = tested.into_iter().map(|(name, _)| name.to_owned()).collect();
-    Ok(Verdict {
+    Ok(ConditionResult {
         condition: condition.to_string(),
-        outcome: Outcome::of(!found.is_empty()),
+        outcome: if found.is_empty() { ConditionOutcome::Passes } else { ConditionOutcome::Holds },
         found,
-        is_known: true,
-        says,
+        doubt: None,
+        text,
     })
 }
 
@@ -100,12 +107,13 @@ pub(crate) fn signed_percent(pair: Pair) -> String {
 mod tests {
     use super::*;
     use crate::diff::tests::compared;
+    use crate::diff::verdict;
 
-    fn try_judge(text: &str) -> Result<Verdict, Failure> {
+    fn try_judge(text: &str) -> Result<ConditionResult, Failure> {
         super::judge(&GateCondition::parse(text).unwrap(), &compared().changes, Measure::Time(1e-9)).map(Option::unwrap)
     }
 
-    fn judge(text: &str) -> Verdict {
+    fn judge(text: &str) -> ConditionResult {
         try_judge(text).unwrap()
     }
 
@@ -128,17 +136,17 @@ mod tests {
             ("* self>40pp", false),
             ("* self>20pp", true),
         ] {
-            assert_eq!(judge(text).holds(), holds, "{text}");
+            assert_eq!(verdict::holds(&judge(text)), holds, "{text}");
         }
     }
 
     #[test]
     fn a_verdict_says_what_it_saw() {
-        assert_eq!(judge("total>26%").says, "1.00 s to 1.26 s, +26.0%");
-        assert_eq!(judge("main.fresh self>1%").says, "0 s to 20.0 ms, new");
-        assert_eq!(judge("* self>40pp").says, "no function");
+        assert_eq!(judge("total>26%").text, "1.00 s to 1.26 s, +26.0%");
+        assert_eq!(judge("main.fresh self>1%").text, "0 s to 20.0 ms, new");
+        assert_eq!(judge("* self>40pp").text, "no function");
         assert_eq!(
-            judge("* self>20pp").says,
+            judge("* self>20pp").text,
             "encoding/json.(*Decoder).Decode (45.00% to 71.43% of the whole, +26.43pp)"
         );
     }
@@ -146,8 +154,8 @@ mod tests {
     #[test]
     fn a_function_that_neither_side_knows_trips_nothing_and_is_named() {
         let verdict = judge("main.typo self>5%");
-        assert!(!verdict.holds());
-        assert_eq!(verdict.says, "neither side knows main.typo");
+        assert!(!verdict::holds(&verdict) && !verdict::is_known(&verdict));
+        assert_eq!(verdict.text, "neither side knows main.typo");
     }
 
     #[test]

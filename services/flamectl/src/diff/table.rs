@@ -4,7 +4,7 @@ use std::io::{self, Write};
 
 use flamestore_model::QuantityKind;
 use flamestore_model::measure::{Column, Gauge, gaps, instances};
-use flamestore_report::answer::CaveatKind;
+use flamestore_report::answer::{CaveatKind, ComparisonAnswer, Figure};
 use flamestore_report::{CostChange, MIN_CALL_PART, Report, Row, RowKind};
 
 use crate::columns::{Lines, plain};
@@ -46,10 +46,13 @@ pub(crate) fn write(
     for line in &answer.traffic {
         writeln!(out, "{}", line.words(plain))?;
     }
-    if let Some(total) = answer.total() {
-        writeln!(out, "{}", plain(&total.text))?;
+    let mut lines = vec![&answer.headline];
+    if let Some(figure) = figure_beside_headline(answer) {
+        lines.insert(if answer.are_runs { 0 } else { 1 }, &figure.text);
     }
-    writeln!(out, "{}", plain(&answer.headline))?;
+    for line in lines.into_iter().chain(&answer.doubts) {
+        writeln!(out, "{}", plain(line))?;
+    }
     for iteration in &report.iterations {
         writeln!(out, "{}", plain(&iteration.text))?;
     }
@@ -59,6 +62,11 @@ pub(crate) fn write(
     writeln!(out)?;
     write_functions(out, right, report, limit, paint)?;
     footnotes(report).try_for_each(|note| writeln!(out, "{}", paint.faint(&plain(note))))
+}
+
+/// Returns the figure that the headline lacks: the leading one of runs, and otherwise the second one.
+pub(super) fn figure_beside_headline(answer: &ComparisonAnswer) -> Option<&Figure> {
+    if answer.are_runs { answer.lead.as_ref() } else { answer.second.as_ref() }
 }
 
 /// Returns the caveat that stands out from the others.

@@ -3,12 +3,13 @@
 use std::ops::Range;
 
 use flamestore_contract::Query;
-use flamestore_flamegraph::quantity::{Quantities, QuantityOptions, Summary};
+use flamestore_flamegraph::quantity::{Quantities, QuantityOptions, QuantityPoint, Summary};
 use flamestore_model::time::{DAY_MS, HOUR_MS, MINUTE_MS};
 use flamestore_model::{Fault, Matcher, TimeRange, TreeQuery};
 use flamestore_verdict::comparison::side::{SideFacts, SideLabels, Slice, lasting_instances};
 
-use crate::quantities::{QuantitiesRequest, finished};
+use crate::quantities::{QuantitiesRequest, finished, quantity_query};
+use crate::select::CheckedSelect;
 use crate::session::Session;
 use crate::stacktraces::MergeRequest;
 
@@ -43,6 +44,8 @@ pub(super) struct Part {
     pub(super) query: TreeQuery,
     /// The rate or level of an instance.
     pub(super) cost: f64,
+    /// The number of instances that the side had at its time.
+    pub(super) instances: f64,
     pub(super) kind: PartKind,
 }
 
@@ -72,14 +75,34 @@ impl Session {
         let (series, period) = self.series_and_period(side.wanted.over(range).select).await?;
         let labels = SideLabels::of(&series);
         let [start_ms, end_ms] = limits_ms(range);
-        let group_by = Vec::from_iter(labels.instance.clone());
-        let options =
-            QuantityOptions { step_ms: Some(step_ms(range)), group_by, points_limit: 1, ..Default::default() };
+        let options = by_instance(&labels, range);
         let request = QuantitiesRequest { wanted: side.wanted.clone(), start_ms: side.start_ms, end_ms, options };
         let quantities = finished(self.read(Query::Quantities(request.query(&self.limits)?)).await?).await?;
         let facts = SideFacts::new(start_ms..end_ms, labels, period, &quantities);
-        Ok(Parts::new(side, range, facts, quantities))
+        Ok(Parts::new(&side.wanted, range, facts, quantities))
     }
+
+    /// Divides a side again, within a part of its range.
+    pub(super) async fn parts_within(
+        &self,
+        whole: Parts,
+        wanted: &CheckedSelect,
+        time_ms: Option<Range<i64>>,
+    ) -> Result<Parts, Fault> {
+        let Some(time_ms) = time_ms else { return Ok(whole) };
+        let SideFacts { labels, period, summary, .. } = whole.facts;
+        let range = TimeRange::from_millis(time_ms.start, time_ms.end);
+        let query = quantity_query(wanted, range, Some(range), by_instance(&labels, range));
+        let quantities = finished(self.read(Query::Quantities(query)).await?).await?;
+        let facts =
+            SideFacts { before_narrowing: Some(summary), ..SideFacts::new(time_ms, labels, period, &quantities) };
+        Ok(Parts::new(wanted, range, facts, quantities))
+    }
+}
+
+fn by_instance(labels: &SideLabels, range: TimeRange) -> QuantityOptions {
+    let group_by = Vec::from_iter(labels.instance.clone());
+    QuantityOptions { step_ms: Some(step_ms(range)), group_by, points_limit: 1, ..Default::default() }
 }
 
 /// Returns the length of the steps of a side.
@@ -107,21 +130,21 @@ impl Parts {
         self.facts.unusual_slices(&Vec::from_iter(slices), &later.facts)
     }
 
-    fn new(side: &MergeRequest, range: TimeRange, facts: SideFacts, quantities: Quantities) -> Parts {
+    fn new(wanted: &CheckedSelect, range: TimeRange, facts: SideFacts, quantities: Quantities) -> Parts {
         let [start_ms, end_ms] = limits_ms(range);
         let summary = quantities.total.summary;
         let query = |from_ms: i64, until_ms: i64| {
             let TimeRange { from_nanos, to_nanos } = TimeRange::from_millis(from_ms, until_ms);
-            side.wanted.over(TimeRange { from_nanos, to_nanos: to_nanos.saturating_sub(1) })
+            wanted.over(TimeRange { from_nanos, to_nanos: to_nanos.saturating_sub(1) })
         };
         let cycles = if has_whole_cycles(&summary) { whole_days(&summary) } else { None };
         let slice = |limits: &[i64]| {
-            let points = quantities.total.points.iter().filter(|point| (limits[0]..limits[1]).contains(&point.time_ms));
-            let (value, instances) = points.fold((0.0, 0.0), |sum, p| (sum.0 + p.value, sum.1 + p.instances));
-            let cost = if instances > 0.0 { value / instances } else { 0.0 };
+            let steps = steps_within(&quantities, limits[0]..limits[1]);
+            let instances = mean(&steps, |step| step.instances).unwrap_or(summary.instances);
+            let cost = mean(&steps, |step| step.value).map_or(0.0, |value| value / instances);
             let is_beside = |days: &Range<i64>| limits[1] <= days.start * DAY_MS || days.end * DAY_MS <= limits[0];
             let kind = if cycles.as_ref().is_some_and(is_beside) { PartKind::PartOfDay } else { PartKind::Slice };
-            Part { query: query(limits[0], limits[1]), cost, kind }
+            Part { query: query(limits[0], limits[1]), cost, instances, kind }
         };
         let mut parts: Vec<Part> = slice_limits(start_ms, end_ms, &summary).windows(2).map(slice).collect();
         let groups = lasting_instances(&quantities);
@@ -129,10 +152,22 @@ impl Parts {
         for group in (0..count).map(|n| groups[n * groups.len() / count]) {
             let mut query = query(start_ms, end_ms);
             query.select.selector.matchers.extend(group.labels.iter().map(|(name, value)| Matcher::equal(name, value)));
-            parts.push(Part { query, cost: group.summary.per_instance, kind: PartKind::Instance });
+            // An instance has 1/n of the load in each step, so its cost follows the harmonic mean of n.
+            let steps = steps_within(&quantities, group.summary.first_ms..group.summary.last_ms);
+            let instances = mean(&steps, |step| step.instances.recip()).map_or(summary.instances, f64::recip);
+            parts.push(Part { query, cost: group.summary.per_instance, instances, kind: PartKind::Instance });
         }
         Parts { range: Some(range), facts, quantities: Some(quantities), parts }
     }
+}
+
+/// Returns the steps of the total that begin in a time, and have instances.
+fn steps_within(quantities: &Quantities, time_ms: Range<i64>) -> Vec<&QuantityPoint> {
+    quantities.total.points.iter().filter(|step| time_ms.contains(&step.time_ms) && step.instances > 0.0).collect()
+}
+
+fn mean(steps: &[&QuantityPoint], value_of: impl Fn(&QuantityPoint) -> f64) -> Option<f64> {
+    (!steps.is_empty()).then(|| steps.iter().map(|step| value_of(step)).sum::<f64>() / steps.len() as f64)
 }
 
 /// Returns the limits of the slices. These divide the time that has data, and together they cover the range.

@@ -1,11 +1,12 @@
-//! Reads when the other versions of a service ran, so that a side can be measured outside of its rollouts.
+//! Reads when the other versions of a service ran, and narrows the sides to the time that counts.
 
 use flamestore_compare::Sides;
 use flamestore_contract::Query;
 use flamestore_flamegraph::quantity::{QuantityOptions, QuantitySeries};
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, Matcher, Selector, TimeRange};
-use flamestore_verdict::comparison::rollout::{Total, total_outside};
+use flamestore_verdict::comparison::time::{WholeSide, narrowed};
+use flamestore_verdict::labels::group_value;
 
 use super::CompareRequest;
 use super::parts::{Parts, step_ms};
@@ -14,54 +15,96 @@ use crate::quantities::{finished, quantity_query};
 use crate::select::CheckedSelect;
 use crate::session::Session;
 
-impl Session {
-    pub(super) async fn totals_outside_rollouts(
-        &self,
-        [left, right]: &[Parts; 2],
-        request: &CompareRequest,
-    ) -> Result<Sides<Option<Total>>, Fault> {
-        let totals = futures::try_join!(
-            self.total_outside_rollouts(left, &request.left.wanted),
-            self.total_outside_rollouts(right, &request.right.wanted),
-        );
-        unless_refused("other versions", totals.map(|(before, after)| Sides { before, after }))
-    }
+/// The read of all versions that a side would select without its conditions on version labels.
+struct VersionsRead {
+    wanted: CheckedSelect,
+    range: TimeRange,
+    labels: Vec<String>,
+}
 
-    async fn total_outside_rollouts(&self, side: &Parts, wanted: &CheckedSelect) -> Result<Option<Total>, Fault> {
-        let (Some(range), Some(quantities)) = (side.range, &side.quantities) else { return Ok(None) };
-        let service = &side.facts.labels.service;
-        if service.is_empty() {
-            return Ok(None);
-        }
-        let others = self.other_versions(wanted, service, range).await?;
-        Ok(total_outside(&quantities.total, step_ms(range), &others))
-    }
-
-    /// Returns the versions that only the conditions on version labels keep out of a selection.
-    async fn other_versions(
-        &self,
-        wanted: &CheckedSelect,
-        service: &str,
-        range: TimeRange,
-    ) -> Result<Vec<QuantitySeries>, Fault> {
-        let (of_versions, matchers): (Vec<Matcher>, Vec<Matcher>) =
-            wanted.selector.matchers.iter().cloned().partition(|one| self.limits.version_labels.contains(&one.name));
-        if of_versions.is_empty() {
-            return Ok(Vec::new());
-        }
-        let selector = Selector { matchers }.and(Matcher::equal(SERVICE_NAME, service));
-        let mut group_by = Vec::from_iter(of_versions.iter().map(|matcher| matcher.name.clone()));
-        group_by.sort();
-        group_by.dedup();
-        let options = QuantityOptions { step_ms: Some(step_ms(range)), group_by, ..QuantityOptions::default() };
-        let query = quantity_query(&CheckedSelect { selector, ..wanted.clone() }, range, Some(range), options);
-        let mut versions = finished(self.read(Query::Quantities(query)).await?).await?.groups;
-        versions.retain(|version| !of_versions.iter().all(|matcher| holds(matcher, version)));
-        Ok(versions)
+impl VersionsRead {
+    /// The sides of most comparisons of versions need the same read.
+    fn serves(&self, other: &VersionsRead) -> bool {
+        let has_same_series =
+            self.wanted.profile_type == other.wanted.profile_type && self.wanted.selector == other.wanted.selector;
+        has_same_series && self.range == other.range && self.labels == other.labels
     }
 }
 
-fn holds(condition: &Matcher, group: &QuantitySeries) -> bool {
-    let label = group.labels.iter().find(|(name, _)| *name == condition.name);
-    condition.matches_value(label.map_or("", |(_, value)| value))
+impl Session {
+    pub(super) async fn narrow(&self, sides: [Parts; 2], request: &CompareRequest) -> Result<[Parts; 2], Fault> {
+        let [left, right] = sides;
+        let others = unless_refused("other versions", self.other_versions(&left, &right, request).await)?;
+        let (Some(before), Some(after)) = (whole_side(&left, &others.before), whole_side(&right, &others.after)) else {
+            return Ok([left, right]);
+        };
+        let has_one_selector = request.left.wanted.selector.has_conditions_of(&request.right.wanted.selector);
+        let select_other_instances = !has_one_selector && !request.compares_endpoints();
+        let times = narrowed(Sides { before, after }, &request.left.wanted.profile_type, select_other_instances);
+        let parts = futures::try_join!(
+            self.parts_within(left, &request.left.wanted, times.before),
+            self.parts_within(right, &request.right.wanted, times.after),
+        );
+        parts.map(<[Parts; 2]>::from)
+    }
+
+    /// Returns for each side the versions that only its conditions on version labels keep out.
+    async fn other_versions(
+        &self,
+        left: &Parts,
+        right: &Parts,
+        request: &CompareRequest,
+    ) -> Result<Sides<Vec<QuantitySeries>>, Fault> {
+        let of_left = self.versions_read(left, &request.left.wanted);
+        let of_right = self.versions_read(right, &request.right.wanted);
+        let (mut before, mut after) = match (of_left, of_right) {
+            (Some(of_left), Some(of_right)) if of_left.serves(&of_right) => {
+                let versions = self.versions(Some(of_left)).await?;
+                (versions.clone(), versions)
+            }
+            (of_left, of_right) => futures::try_join!(self.versions(of_left), self.versions(of_right))?,
+        };
+        before.retain(|version| !self.selects(&request.left.wanted, version));
+        after.retain(|version| !self.selects(&request.right.wanted, version));
+        Ok(Sides { before, after })
+    }
+
+    /// Returns `None` unless the side selects versions of one service.
+    fn versions_read(&self, side: &Parts, wanted: &CheckedSelect) -> Option<VersionsRead> {
+        let service = &side.facts.labels.service;
+        let (of_versions, matchers): (Vec<Matcher>, Vec<Matcher>) =
+            wanted.selector.matchers.iter().cloned().partition(|matcher| self.is_on_version(matcher));
+        if service.is_empty() || of_versions.is_empty() {
+            return None;
+        }
+        let mut labels = Vec::from_iter(of_versions.into_iter().map(|matcher| matcher.name));
+        labels.sort();
+        labels.dedup();
+        let selector = Selector { matchers }.and(Matcher::equal(SERVICE_NAME, service));
+        // Only the times and the instances count, so filters of stacks do not apply.
+        let wanted = CheckedSelect::new(wanted.profile_type.clone(), selector);
+        Some(VersionsRead { wanted, range: side.range?, labels })
+    }
+
+    async fn versions(&self, read: Option<VersionsRead>) -> Result<Vec<QuantitySeries>, Fault> {
+        let Some(VersionsRead { wanted, range, labels }) = read else { return Ok(Vec::new()) };
+        let options = QuantityOptions { step_ms: Some(step_ms(range)), group_by: labels, ..QuantityOptions::default() };
+        let query = quantity_query(&wanted, range, Some(range), options);
+        Ok(finished(self.read(Query::Quantities(query)).await?).await?.groups)
+    }
+
+    fn selects(&self, wanted: &CheckedSelect, version: &QuantitySeries) -> bool {
+        let mut conditions = wanted.selector.matchers.iter().filter(|matcher| self.is_on_version(matcher));
+        conditions.all(|matcher| matcher.matches_value(group_value(version, &matcher.name).unwrap_or_default()))
+    }
+
+    fn is_on_version(&self, matcher: &Matcher) -> bool {
+        self.limits.version_labels.contains(&matcher.name)
+    }
+}
+
+/// Returns `None` if the side cannot be read, or has no data.
+fn whole_side<'a>(side: &'a Parts, other_versions: &'a [QuantitySeries]) -> Option<WholeSide<'a>> {
+    let quantities = side.quantities.as_ref().filter(|quantities| !quantities.total.points.is_empty())?;
+    Some(WholeSide { facts: &side.facts, quantities, step_ms: step_ms(side.range?), other_versions })
 }

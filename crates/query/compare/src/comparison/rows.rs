@@ -64,6 +64,12 @@ impl Comparison {
         rows
     }
 
+    /// Returns the row of the first function whose name and total are wanted.
+    pub fn find_row(&self, is_wanted: impl Fn(&str, Amounts) -> bool) -> Option<Row> {
+        let is_found = |row: &&Ranked| is_wanted(&self.names[row.function], self.amounts(self.total(row.function)));
+        self.ranked.iter().find(is_found).map(|row| self.row(row, Lists::default()))
+    }
+
     /// Returns the first `limit` rows, and the number of all rows. A search also finds the folded functions.
     pub fn rows(&self, search: Option<&dyn Fn(&str) -> bool>, limit: usize) -> (Vec<Row>, usize) {
         let is_listed = |row: &&Ranked| search.map_or(!row.is_folded, |finds| finds(&self.names[row.function]));

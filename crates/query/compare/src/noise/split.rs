@@ -7,7 +7,7 @@ use flamestore_report::INTERVAL_SCORE;
 
 use crate::ids::KeyId;
 use crate::sides::{Side, Sides};
-use crate::spread::{CostVariance, Spread, Typical};
+use crate::spread::{CostOf, CostVariance, Spread, Typical};
 
 /// The weight of the typical dispersion against that of a key itself, in degrees of freedom. If a job has 700 and 1,300 samples
 /// in only two slices while all other functions are steady, most of that counts as chance, and 2,200 is a regression.
@@ -28,10 +28,11 @@ pub(crate) struct Splits {
 impl Splits {
     /// Returns the relative change of the cost that the variation between parts causes in 1 of 20 comparisons. Parts that
     /// both sides have cause none.
-    pub(super) fn cost_noise(&self) -> f64 {
+    pub(super) fn cost_noise(&self, cost: CostOf) -> f64 {
         // New instances can differ more than old ones. But a change within the time of the right side is no noise.
-        let of_times = if self.by_time.is_shared { 0.0 } else { self.by_time.cost_noise_like_baseline() };
-        let of_instances = if self.by_instance.is_shared { 0.0 } else { self.by_instance.cost_noise_of_both_sides() };
+        let of_times = if self.by_time.is_shared { 0.0 } else { self.by_time.cost_noise_like_baseline(cost) };
+        let of_instances =
+            if self.by_instance.is_shared { 0.0 } else { self.by_instance.cost_noise_of_both_sides(cost) };
         of_times.max(of_instances)
     }
 }
@@ -119,15 +120,15 @@ impl Split {
     }
 
     /// Assumes that the parts of the right side vary like those of the baseline.
-    fn cost_noise_like_baseline(&self) -> f64 {
-        self.cost_noise(Sides::both(self.usual_squared_cost_error()))
+    fn cost_noise_like_baseline(&self, cost: CostOf) -> f64 {
+        self.cost_noise(Sides::both(self.usual_squared_cost_error(cost)))
     }
 
     /// Lets the parts of the right side vary more than those of the baseline, within a limit.
-    fn cost_noise_of_both_sides(&self) -> f64 {
-        let usual = self.usual_squared_cost_error();
+    fn cost_noise_of_both_sides(&self, cost: CostOf) -> f64 {
+        let usual = self.usual_squared_cost_error(cost);
         let limit = (MAX_RIGHT_DISPERSION * usual).max(COST_NOISE_OF_NEW_INSTANCE.powi(2));
-        let after = self.squared_cost_error(Side::Right).map_or(usual, |own| own.max(usual).min(limit));
+        let after = self.squared_cost_error(Side::Right, cost).map_or(usual, |own| own.max(usual).min(limit));
         self.cost_noise(Sides { before: usual, after })
     }
 
@@ -135,13 +136,13 @@ impl Split {
         (squared_errors.before / self.counts.before + squared_errors.after / self.counts.after).sqrt()
     }
 
-    fn usual_squared_cost_error(&self) -> f64 {
-        self.squared_cost_error(Side::Left).or(self.squared_cost_error(Side::Right)).unwrap_or(0.0)
+    fn usual_squared_cost_error(&self, cost: CostOf) -> f64 {
+        self.squared_cost_error(Side::Left, cost).or(self.squared_cost_error(Side::Right, cost)).unwrap_or(0.0)
     }
 
     /// Returns the square of the relative error that the cost of 1 in 20 parts exceeds.
-    fn squared_cost_error(&self, side: Side) -> Option<f64> {
-        let CostVariance { variance, degrees_of_freedom: freedom } = self.sides[side].cost_variance()?;
+    fn squared_cost_error(&self, side: Side, cost: CostOf) -> Option<f64> {
+        let CostVariance { variance, degrees_of_freedom: freedom } = self.sides[side].cost_variance(cost)?;
         // The first terms of the series for the 97.5 % quantile of Student's t.
         Some((INTERVAL_SCORE + 2.37 / freedom + 2.82 / freedom.powi(2) + 2.56 / freedom.powi(3)).powi(2) * variance)
     }

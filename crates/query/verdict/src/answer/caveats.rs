@@ -8,6 +8,8 @@ use flamestore_report::{Report, RowKind, Warning};
 use super::{Sides, causes, is_wall_time};
 
 const TRUNCATED: &str = "The stacks exceed the memory of a query: some functions count as their callers.";
+const SHARED_TIME: &str = "Only the time in which both sides ran is compared.";
+const OUTSIDE_ROLLOUTS: &str = "The time of a rollout is left out.";
 const WARMING_UP: &str =
     "The runtime compiles more than before, as it does after a start. That is not counted as a cause.";
 const UNSAMPLED: &str =
@@ -23,6 +25,9 @@ pub(super) fn of(report: &Report, sides: Sides) -> Vec<Caveat> {
     let mut caveats = Vec::new();
     if has(Warning::Truncated) {
         caveats.push(caveat(CaveatKind::Truncated, TRUNCATED));
+    }
+    if report.left.time.or(report.right.time).is_some() {
+        caveats.push(caveat(CaveatKind::Sides, if report.concurrent { SHARED_TIME } else { OUTSIDE_ROLLOUTS }));
     }
     if let Some(advice) = &report.benchmark_advice {
         caveats.push(caveat(CaveatKind::Sides, advice));

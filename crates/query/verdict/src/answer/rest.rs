@@ -15,7 +15,7 @@ use flamestore_report::answer::Rest;
 use flamestore_report::traffic::TrafficChange;
 
 use super::conclusion::alike;
-use super::{causes, is_scaled, is_wall_time};
+use super::{causes, is_scaled, is_total_steadier, is_wall_time};
 
 /// The requests are the reason if they have more than this part of the change. 10 % more do not explain a growth of 50 %.
 const MIN_PART_OF_REQUESTS: f64 = 0.5;
@@ -87,8 +87,6 @@ fn follows_requests(report: &Report) -> bool {
     requests.change_per_instance.unwrap_or(requests.change) / report.common > MIN_PART_OF_REQUESTS
 }
 
-/// Returns whether the rest of all instances together has changed less than that of one instance.
 fn is_spread(report: &Report) -> bool {
-    let together = (1.0 + report.common) * report.right.instances / report.left.instances;
-    is_scaled(report) && together.ln().abs() < report.common.ln_1p().abs()
+    is_scaled(report) && is_total_steadier(report)
 }

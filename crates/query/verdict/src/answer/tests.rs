@@ -47,10 +47,13 @@ fn lead(report: Report) -> String {
 
 #[test]
 fn the_total_leads_if_there_are_several_instances() {
-    assert_eq!(lead(deploy(4.0, 4.0, 1.0, 0.15)), "total +15.0%: 4.00 cores → 4.60 cores");
-    assert_eq!(lead(deploy(2.0, 4.0, 1.0, 0.0)), "total +100.0%: 2.00 cores → 4.00 cores, 2 → 4 instances");
-    let scaled_down = Report { noise: 0.3, ..deploy(4.0, 3.0, 4.0 / 3.0, 0.2) };
-    assert_eq!(lead(scaled_down), "total +15.0%: 4.00 cores → 4.60 cores, 4 → 3 instances");
+    assert_eq!(lead(deploy(4.0, 4.0, 1.0, 0.15)), "total +15.0% (noise ±1.0%), 4.00 cores → 4.60 cores");
+    assert_eq!(
+        lead(deploy(2.0, 4.0, 1.0, 0.0)),
+        "total +100.0% (noise ±1.0%), 2.00 cores → 4.00 cores, 2 → 4 instances"
+    );
+    let scaled_down = Report { noise: 0.3, total_noise: Some(0.02), ..deploy(4.0, 3.0, 4.0 / 3.0, 0.2) };
+    assert_eq!(lead(scaled_down), "total +15.0% (noise ±2.0%), 4.00 cores → 4.60 cores, 4 → 3 instances");
     assert_eq!(lead(deploy(1.0, 1.02, 1.0, 0.15)), "cost per instance +15.0% (noise ±1.0%)");
 }
 
@@ -60,12 +63,18 @@ fn a_total_that_contradicts_the_conclusion_comes_second() {
         (deploy(4.0, 2.0, 1.0, 0.15), Tone::Grew),
         (deploy(2.0, 4.0, 1.0, -0.15), Tone::Shrank),
         (deploy(4.0, 2.0, 1.2, 0.0), Tone::Quiet),
-        (deploy(4.0, 2.0, 2.001, 0.0), Tone::Quiet),
+        (Report { total_noise: Some(0.4), ..deploy(4.0, 4.0, 1.0, 0.15) }, Tone::Grew),
     ] {
         let answer = answer(report);
         let bases = [answer.lead, answer.second].map(|figure| figure.unwrap().basis);
         assert_eq!((bases, answer.tone), ([Basis::Instance, Basis::Total], tone));
     }
+}
+
+#[test]
+fn the_total_leads_if_the_load_is_spread_over_other_instances() {
+    assert!(lead(deploy(4.0, 2.0, 1.9999, 0.0)).starts_with("total 0.0%"), "equal code in half the pods");
+    assert!(lead(deploy(4.0, 5.0, 0.92, 0.0)).starts_with("total +15.0%"), "an autoscaler hides slower code");
 }
 
 #[test]

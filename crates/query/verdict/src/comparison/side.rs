@@ -23,12 +23,14 @@ const MIN_USUAL_SLICES: usize = 3;
 
 #[derive(Debug, Default)]
 pub struct SideFacts {
-    /// The range that was asked for. `None` if the side cannot be read.
+    /// The range that is compared. `None` if the side cannot be read.
     pub range_ms: Option<Range<i64>>,
     pub labels: SideLabels,
     /// The stored sampling period.
     pub period: Option<f64>,
     pub summary: Summary,
+    /// The summary of the range that was asked for, if only [a part of it](super::time) is compared.
+    pub before_narrowing: Option<Summary>,
     /// The number of its [`lasting_instances`], or else the mean number of its instances.
     pub instances: f64,
     /// The names of its [`lasting_instances`].
@@ -80,6 +82,7 @@ impl SideFacts {
             labels,
             period,
             summary,
+            before_narrowing: None,
             instances: if lasting.is_empty() { summary.instances } else { lasting.len() as f64 },
             instance_names: lasting.iter().flat_map(|group| &group.labels).map(|(_, value)| value.clone()).collect(),
         }
@@ -104,15 +107,21 @@ impl SideFacts {
         unusual
     }
 
+    /// Returns the summary of the range that was asked for.
+    pub(super) fn of_whole_range(&self) -> Summary {
+        self.before_narrowing.unwrap_or(self.summary)
+    }
+
     /// Returns the time from its first profile to its last one.
     pub(super) fn length_ms(&self) -> f64 {
         self.summary.last_ms.saturating_sub(self.summary.first_ms) as f64
     }
 
-    /// Returns whether the data begins and ends within the range.
+    /// Returns whether the data begins and ends within the range. That of a narrowed side goes on beyond it.
     pub(super) fn is_within_range(&self) -> bool {
         let Summary { first_ms, last_ms, .. } = self.summary;
-        self.range_ms.as_ref().is_some_and(|range_ms| range_ms.start < first_ms && last_ms < range_ms.end)
+        let is_within = |range_ms: &Range<i64>| range_ms.start < first_ms && last_ms < range_ms.end;
+        self.before_narrowing.is_none() && self.range_ms.as_ref().is_some_and(is_within)
     }
 
     /// Returns whether both sides have mostly the same instances.

@@ -16,6 +16,13 @@ pub(super) const REFUSED_PROFILES: Doubt = Doubt::new(
     "Remove the cause that `flamectl refusals` names, and compare a later time",
 )
 .with_missing_profiles();
+/// A wrong baseline would keep a build green, because no function of it gets slower.
+pub(super) const DIFFERENT_PROGRAMS: Doubt = Doubt::new(
+    "different-programs",
+    "the files have almost no function in common",
+    "Compare profiles of one program and one profiler",
+)
+.with_missing_profiles();
 /// It only warns the reader, and leaves no condition undecided.
 const SHORT_SIDE: Doubt = Doubt::new("short-side", "one side has less than a minute of profiles", CHOOSE_ANOTHER_TIME);
 pub(super) const OTHER_TRAFFIC: Doubt = Doubt::new(

@@ -4,6 +4,8 @@ use flamestore_report::condition::GateCondition;
 use flamestore_report::gate::{ConditionOutcome, ConditionResult, Doubt};
 use flamestore_report::{Report, Row, RowKind};
 
+use super::evidence;
+
 pub(super) fn holds(condition: &GateCondition, found: Vec<String>, text: String) -> ConditionResult {
     ConditionResult { outcome: ConditionOutcome::Holds, found, ..passes(condition, text) }
 }
@@ -24,7 +26,7 @@ pub(super) fn undecided(condition: &GateCondition, doubt: Doubt, text: String) -
 
 /// Returns the functions that explain a growth, the largest first.
 pub(super) fn slower_rows(report: &Report) -> impl Iterator<Item = &Row> {
-    report.rows.iter().filter(|row| row.kind == RowKind::Slower)
+    evidence::rows(report).iter().filter(|row| row.kind == RowKind::Slower)
 }
 
 pub(super) fn slower_names(report: &Report) -> Vec<String> {

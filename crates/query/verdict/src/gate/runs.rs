@@ -17,10 +17,10 @@ use flamestore_model::measure::{Gauge, Measure};
 use flamestore_report::condition::{GateCondition, JudgedChange};
 use flamestore_report::gate::{ConditionResult, Doubt, TOTAL, listed};
 use flamestore_report::runs::MAX_MACHINE_CHANGE;
-use flamestore_report::{Report, Row, signed};
+use flamestore_report::{Amounts, Report, Row, signed};
 
-use super::doubts;
 use super::results::{self, path, slower_names, slower_rows};
+use super::{doubts, evidence};
 
 /// Runs whose totals have this much noise have about eight samples.
 const MAX_NOISE: f64 = 1.0;
@@ -146,7 +146,7 @@ struct Regression {
 
 impl Regression {
     fn of(report: &Report, total: &Total) -> Regression {
-        let of_compiler = growth_of(report, is_compiler);
+        let of_compiler = growth_of(report, |row| is_compiler(&row.name));
         let of_system = growth_of(report, is_scheduler_or_kernel);
         Regression {
             whole: total.regression_without(0.0),
@@ -166,11 +166,15 @@ fn growth_of(report: &Report, is_counted: fn(&Row) -> bool) -> f64 {
 }
 
 fn has_large_build(report: &Report) -> bool {
-    report.rows.iter().any(|row| is_compiler(row) && row.total.left.share.max(row.total.right.share) >= LARGE_BUILD)
+    evidence::rows(report).iter().any(|row| is_large_build(&row.name, row.total))
 }
 
-fn is_compiler(row: &Row) -> bool {
-    let is_of = |starts: &[&str]| starts.iter().any(|start| row.name.starts_with(start));
+pub(super) fn is_large_build(function: &str, total: Amounts) -> bool {
+    is_compiler(function) && total.left.share.max(total.right.share) >= LARGE_BUILD
+}
+
+fn is_compiler(function: &str) -> bool {
+    let is_of = |starts: &[&str]| starts.iter().any(|start| function.starts_with(start));
     is_of(&COMPILERS) && !is_of(&CRATES_OF_RUSTC)
 }
 

@@ -1,7 +1,7 @@
 //! Judges two selections of a service, whose load can differ.
 //!
 //! - `slower` tests what the slower functions add together, at equal load.
-//! - `cost` tests the change of the cost of an instance, if it is beyond noise. Load counts too.
+//! - `cost` tests the [leading figure](figures) of the answer, if it is beyond its noise. Load counts too.
 //! - `regression` tests the same as `slower`. If the sides had the same load, it tests the larger of the two.
 //!
 //! Counts of requests can show that all requests cost more than the slower functions explain. For `regression`:
@@ -13,14 +13,15 @@
 //! For example, a function adds 3 %, and all instances cost 12 % more. `regression>5%` holds for a canary, which shares
 //! the load of its baseline. It passes for today against yesterday, where the other 9 % may be load.
 
+use flamestore_report::answer::Figure;
 use flamestore_report::condition::{GateCondition, JudgedChange};
 use flamestore_report::gate::{ConditionResult, Doubt, TOTAL, listed};
 use flamestore_report::traffic::{AllRequests, RequestVerdict};
-use flamestore_report::{Report, RowKind, signed};
+use flamestore_report::{Report, RowKind};
 
-use super::doubts;
 use super::results::{self, path, slower_names, slower_rows};
-use crate::answer::kind_words;
+use super::{doubts, evidence};
+use crate::answer::{figures, kind_words};
 use crate::traffic::all_requests::MIN_CHANGE;
 
 /// If one function has all of a growth, `cost` and `slower` differ by less than this, and the function is named.
@@ -95,7 +96,7 @@ fn judge_with_all_requests(
 /// Instances that run side by side are taken to have the same load, unless their counts of requests deny that: a
 /// function has grown with its endpoint, or a request has grown by less than half as much as an instance.
 fn has_same_load(report: &Report) -> bool {
-    let has_busier_endpoint = report.rows.iter().any(|row| row.kind == RowKind::Traffic);
+    let has_busier_endpoint = evidence::rows(report).iter().any(|row| row.kind == RowKind::Traffic);
     let cost_of_each = report.requests.as_ref().and_then(|requests| requests.cost_of_each);
     let has_more_requests = cost_of_each.is_some_and(|change| 100.0 * change < cost_percent(report) / 2.0);
     report.concurrent && !has_busier_endpoint && !has_more_requests
@@ -128,7 +129,14 @@ fn slower_percent(report: &Report) -> f64 {
 
 /// Returns 0 for a change within noise.
 fn cost_percent(report: &Report) -> f64 {
-    100.0 * report.change.filter(|change| change.abs() > report.noise).unwrap_or(0.0)
+    match leading_figure(report) {
+        Some(lead) if figures::is_beyond_noise(report, &lead) => 100.0 * lead.change,
+        _ => 0.0,
+    }
+}
+
+fn leading_figure(report: &Report) -> Option<Figure> {
+    figures::in_order(report, report.is_of_runs()).into_iter().next()
 }
 
 fn all_requests(report: &Report) -> Option<AllRequests> {
@@ -147,8 +155,9 @@ fn no_function_words(report: &Report) -> String {
 }
 
 fn cost_words(report: &Report) -> String {
-    let noise = if cost_percent(report) == 0.0 { ", within noise" } else { "" };
-    format!("cost per instance {}{noise}", signed(report.change.unwrap_or(0.0)))
+    let Some(lead) = leading_figure(report) else { return "no cost to compare".to_owned() };
+    let noise = if figures::is_beyond_noise(report, &lead) { "" } else { ", within noise" };
+    figures::change_words(lead.basis, lead.change) + noise
 }
 
 /// `regression>5%` passes if requests cost 12 % more and no function stands out, so the result says why.
