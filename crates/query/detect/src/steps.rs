@@ -37,7 +37,7 @@ pub(crate) const MAX_COMPARED: usize = 12;
 /// [`MAX_LOCATED`], and hide a step at another time.
 const MAX_LOCATED_TOGETHER: usize = 8;
 /// A rise that still holds is a regression at this age. A spike or a job of 30 minutes is at most a notice.
-pub(crate) const MIN_AGE_MS: i64 = 45 * MINUTE_MS;
+pub const MIN_AGE_MS: i64 = 45 * MINUTE_MS;
 
 #[derive(Default)]
 pub(crate) struct Steps {
