@@ -9,9 +9,9 @@ use flamestore_model::frame::may_be_label;
 use flamestore_model::measure::Measure;
 use flamestore_model::query_text::sides;
 use flamestore_model::{MillisRange, Missing, Selector};
+use flamestore_report::Warning;
 use flamestore_report::answer::ComparisonAnswer;
 use flamestore_report::condition::{GateCondition, LimitUnit};
-use flamestore_report::{Report, Warning};
 
 use crate::answer::Functions;
 use crate::client::Client;
@@ -247,11 +247,10 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
         Compared { left, right, changes: Changes::default(), by_name: Vec::new() }
     };
     let verdicts = verdict::collect(&args.fail_if, &compared.changes, report.as_ref(), compared.measure())?;
+    let has_sums = weights == Weights::Sums || !report.as_ref().is_ok_and(|report| report.has_means);
     match &report {
-        Ok(report) if report.warnings.contains(&Warning::UnequalSides) && !report.is_of_runs() => {
-            if weights == Weights::Sums || !report.has_means {
-                args.warn_of_unequal_sums();
-            }
+        Ok(report) if has_sums && report.warnings.contains(&Warning::UnequalSides) && !report.is_of_runs() => {
+            args.warn_of_unequal_sums()
         }
         Err(failure) if matches!(form, Form::Table | Form::Json) => {
             note!("flamectl: the server does not explain this comparison, so the values are plain sums: {failure}");
@@ -399,7 +398,7 @@ pub(crate) mod tests {
     use flamestore_compare::{Comparer, Setting, Side};
     use flamestore_flamegraph::FunctionTable;
     use flamestore_model::QuantityKind;
-    use flamestore_report::{Amount, SideSummary};
+    use flamestore_report::{Amount, Report, SideSummary};
 
     use super::*;
     use crate::answer::tests::{functions, tree};
