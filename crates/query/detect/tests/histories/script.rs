@@ -9,6 +9,7 @@ use flamestore_detect::{
 };
 use flamestore_flamegraph::{FrameOrigin, Tree, TreeMerger};
 use flamestore_model::frame::CodeKind;
+use flamestore_model::senders::WarmUp;
 use flamestore_model::time::DAY_MS;
 
 use crate::service::{MINUTE_MS, now};
@@ -107,6 +108,8 @@ impl Script {
         ValueMeaning {
             period: None,
             may_restart: true,
+            warm_up: WarmUp::Quick,
+            keeps_garbage: false,
             method: self.method,
             unit_seconds: (!is_level).then_some(1e-9),
             unit_bytes: is_level.then_some(1.0),
