@@ -2197,7 +2197,7 @@ components:
     CheckStatus:
       type: string
       enum: [examined, insufficient, partial, skipped]
-      description: "`insufficient`: There is too little data for a statement, or requests cost more at another traffic. `partial`: Some data could not be read, or some profiles were refused. `skipped`: The time ran out, or a query failed."
+      description: "`insufficient`: There is too little data for a statement, a change is too young, or requests cost more at another traffic. `partial`: Some data could not be read, or some profiles were refused. `skipped`: The time ran out, or a query failed."
     CommitReport:
       type: object
       required: [commits]
@@ -2211,6 +2211,12 @@ components:
         repository: { type: string }
         to: { type: string }
         url: { type: string }
+    ComparedTime:
+      type: object
+      required: [fromMs, untilMs]
+      properties:
+        fromMs: { type: integer, format: int64 }
+        untilMs: { type: integer, format: int64, description: "Excluded." }
     ComparisonAnswer:
       type: object
       description: "The result of a comparison for people. The texts can change between versions."
@@ -2220,7 +2226,7 @@ components:
         caveats: { type: array, items: { $ref: "#/components/schemas/ComparisonCaveat" } }
         conclusion: { type: string, description: "Such as `1 function slower, 0 faster`." }
         doubts: { type: array, items: { type: string }, description: "The `doubts` of the report in words. A condition can hold in spite of one." }
-        headline: { type: string, description: "The cost of an instance and `conclusion` in one line. For runs, it is only `conclusion`." }
+        headline: { type: string, description: "`lead` and `conclusion` in one line. For runs, it is only `conclusion`." }
         kinds: { $ref: "#/components/schemas/KindWords" }
         lead: { $ref: "#/components/schemas/ComparisonFigure", description: "The [figure to show first](findings.md#the-answer). It is absent if a side is empty." }
         rest: { $ref: "#/components/schemas/ComparisonRest", description: "The name of `breakdown.rest`. It is absent if the rest would only repeat the whole." }
@@ -2243,7 +2249,7 @@ components:
         basis: { $ref: "#/components/schemas/FigureBasis" }
         before: { type: number }
         change: { type: number, description: "The relative change." }
-        text: { type: string, description: "Such as `total +98.0%: 1.00 cores → 1.98 cores, 2 → 4 instances`, or `cost per instance +20.0% (noise ±2.7%)`." }
+        text: { type: string, description: "Such as `total +98.0% (noise ±2.7%), 1.00 cores → 1.98 cores, 2 → 4 instances`, or `cost per instance +20.0% (noise ±2.7%)`." }
     ComparisonReport:
       type: object
       description: "Shares and changes are fractions: 0.2 means 20 %. A *cost* is the [rate or gauge](quantities.md) of one running instance, so the number of pods, the length of the ranges and missing data do not change it. [Idle time](quantities.md#instances-and-gaps) counts as zero."
@@ -2260,6 +2266,7 @@ components:
         doubts: { type: array, items: { $ref: "#/components/schemas/Doubt" }, description: "The reasons why the rows may not support [a verdict](findings.md#conditions-and-doubts), also without `conditions`." }
         functions: { type: integer, format: int64, description: "The number of functions on both sides." }
         graph: { $ref: "#/components/schemas/DifferenceGraph", description: "Only if the request has `graph`." }
+        hasMeans: { type: boolean, description: "The type is a gauge, of which Pyroscope's calls give [the mean](differences.md#gauges). `unequal-sides` does not concern them." }
         iterations: { type: array, items: { $ref: "#/components/schemas/IterationChange" }, description: "The time of an iteration of each benchmark in `files`, if it stands in for the time of such runs. The one that has grown most is first." }
         left: { $ref: "#/components/schemas/SideSummary" }
         matched: { type: integer, format: int64, description: "The number of rows before `limit`." }
@@ -2271,6 +2278,7 @@ components:
         rows: { type: array, items: { $ref: "#/components/schemas/ComparisonRow" }, description: "The functions by kind: `slower` and `faster`, `traffic`, `moved`, `follows`, `noise`. Causes and moved functions are sorted by the size of `change`. Of those that follow, functions that could also be the cause come first, and the others by the change that it brings. Noise starts with near misses, and goes on by the size of `change`." }
         swapped: { type: boolean, description: "The right side of the request became the baseline, which is `left` here." }
         totalChange: { type: number, description: "The relative change of `value`, or of `sum` for runs. It is absent if the sides are `concurrent`, or one is empty." }
+        totalNoise: { type: number, description: "A `totalChange` up to this size is noise. It is absent without that change, and for runs." }
         unit: { type: string }
         verdict: { $ref: "#/components/schemas/Conclusion" }
         warnings: { type: array, items: { $ref: "#/components/schemas/ComparisonWarning" } }
@@ -2304,6 +2312,7 @@ components:
         kind: { $ref: "#/components/schemas/RowKind" }
         name: { type: string }
         noise: { type: number, description: "A `change` up to this size is noise." }
+        notes: { type: array, items: { $ref: "#/components/schemas/RowNote" }, description: "The size and the callers of a cause, or the reason why the function is none." }
         related: { type: [string, "null"], description: "The old name of a renamed cause, the other name or place of a moved function, or the cause that a function follows." }
         self: { $ref: "#/components/schemas/Amounts", description: "The stacks that end in the function." }
         source: { $ref: "#/components/schemas/SourcePosition", description: "The line that has most of the growth of the first row, if the sides are runs or its own function has no name." }
@@ -2400,6 +2409,7 @@ components:
       required: [service, version, versionLabel, timeMs, lastMs]
       properties:
         container: { type: string }
+        deployment: { $ref: "#/components/schemas/Deployment" }
         imageTag: { type: string, description: "The tag or version of the image, if `version` is its digest." }
         lastMs: { type: integer, format: int64, description: "The end of the version's data that follows, within the range." }
         previousVersion: { type: string }
@@ -2414,6 +2424,14 @@ components:
       properties:
         deploys: { type: array, items: { $ref: "#/components/schemas/DeployMark" }, description: "The deploys and rollbacks, by time." }
         partial: { type: boolean, description: "Deploys may be missing, because data could not be read or the time ran out." }
+    Deployment:
+      type: object
+      description: "One [deployment](findings.md#deployments) of a service. Each is examined alone."
+      required: [labels]
+      properties:
+        labels: { type: object, additionalProperties: { type: string }, description: "The value of each group of `limits.deployment_labels`, such as `environment`. A value is empty if only other deployments of the service have one." }
+        name: { type: string, description: "The values that tell it from the other deployments of the service, such as `production, eu-1`." }
+        selector: { type: string, description: "Selects its profiles among those of the service. It is missing if there are no others." }
     DifferenceGraph:
       type: object
       description: "It has the stored sums of both sides, like the answer of `Diff`."
@@ -2428,7 +2446,7 @@ components:
       required: [id, reason, remedy]
       properties:
         id: { type: string, description: "One of [these names](findings.md#conditions-and-doubts). Later versions can add others." }
-        lacksProfiles: { type: boolean, description: "Profiles are missing, so every condition is undecided, and plain sums mislead too." }
+        lacksProfiles: { type: boolean, description: "The right profiles are missing, so every condition is undecided, and plain sums mislead too." }
         reason: { type: string, description: "A clause, such as `the runs have too few samples`." }
         remedy: { type: string, description: "An instruction, without a period." }
     EndpointChange:
@@ -2470,13 +2488,20 @@ components:
       type: string
       enum: [total, instance, run]
       description: "`total`: The rate or level of all instances together. `instance`: The rate or level of one instance. `run`: The amount of a whole run."
+    FindingAcceptance:
+      type: object
+      description: "The terms on which a user has accepted a finding."
+      properties:
+        author: { type: string, description: "The credential or the person that accepted it, and the name that the request stated." }
+        endMs: { type: integer, format: int64, description: "The finding opens again at this time, if it still holds." }
+        reason: { type: string }
     FindingSize:
       type: object
       description: "The one size of a finding, which every page, command and alert repeats."
       required: [text]
       properties:
         change: { type: number, description: "The increase that this cause alone brings at equal load, as a part of the baseline: of the cost of an affected instance, or of the waiting of the function. Missing for a leak, and if the baseline is near zero." }
-        text: { type: string, description: "Such as `76 % more CPU`, `grows by 320 MiB an hour` or `waits 6 times as long`." }
+        text: { type: string, description: "Such as `76 % more CPU`, `13 % more CPU per request`, `grows by 320 MiB an hour` or `waits 6 times as long`." }
     GrowthReport:
       type: object
       description: "Values are those of one instance, in the unit of the profile."
@@ -2570,6 +2595,7 @@ components:
       description: "Each figure is a part of the former cost of an instance. The four parts add up to `change`."
       required: [change, function, runtime, otherFunctions, rest]
       properties:
+        atEqualLoad: { type: number, description: "The change of the whole cost at equal load, with the savings in other functions. It comes from counts of requests if the traffic is equal, and otherwise from the unchanged stacks. Missing if only some instances of a version have the cause." }
         change: { type: number, description: "The change of the rate of an instance, or of the amount of a short run." }
         function: { type: number, description: "The growth of the function beyond the load." }
         isOfAllInstances: { type: boolean, description: "Another number of instances has the same load, so the figures are those of all instances together." }
@@ -2607,6 +2633,19 @@ components:
         library: { type: string }
         name: { type: string }
         total: { type: integer, format: int64, description: "The sum of the stacks with this name and origin." }
+    ObservedChange:
+      type: object
+      description: "A difference between the sides of a finding. It came at the same time, and need not be the cause."
+      required: [kind, name, before, after]
+      properties:
+        after: { type: string, description: "It is empty if the label was removed." }
+        before: { type: string, description: "The version or value in the baseline. It is empty if the baseline lacks the label." }
+        kind: { $ref: "#/components/schemas/ObservedChangeKind" }
+        name: { type: string, description: "The name of the library, the runtime or the label." }
+    ObservedChangeKind:
+      type: string
+      enum: [library, runtime, label, revision]
+      description: "`library`: The version in the paths of a library that the own code of the finding calls. `runtime`: The version of the language's runtime, from a label or from paths. `label`: Another label that all instances share. `revision`: The commit or tag of the service, from a label such as `service_git_ref`."
     Price:
       type: object
       description: "The [price](../using/advice.md#prices) of one core or one byte."
@@ -2626,7 +2665,9 @@ components:
       type: object
       required: [id, group, kind, service, profileType, function, sinceMs, state, before, after, cost, costUnit, instances, summary, baseline, comparison, link]
       properties:
+        acceptance: { $ref: "#/components/schemas/FindingAcceptance", description: "Present if a user has accepted the finding, also if it has ended since." }
         after: { $ref: "#/components/schemas/ShareEstimate" }
+        alertLabels: { type: object, additionalProperties: { type: string }, description: "The groups of `limits.deployment_labels` and the labels of `limits.alert_labels` that have one value in its profiles." }
         allocations: { type: number, description: "The part that `function` adds to the allocated bytes, if that explains `runtimeWork`." }
         baseline: { $ref: "#/components/schemas/QueryWindow", description: "`baseline` and `comparison` are the two sides for `/api/v1/compare`." }
         before: { $ref: "#/components/schemas/ShareEstimate", description: "The share in the baseline. It includes the work that the function has replaced." }
@@ -2634,31 +2675,38 @@ components:
         caller: { type: string, description: "The nearest own code that calls the function, unless that is own code itself." }
         callerFile: { type: string, description: "The same for `caller`." }
         cause: { type: string, description: "The own code and its work, such as `main.save spends the extra time in xml.Encode`." }
+        changed: { type: string, description: "`changes` in words, such as `go-yaml 1.9.2 → 1.9.5, revision v1 → v2`." }
+        changes: { type: array, items: { $ref: "#/components/schemas/ObservedChange" }, description: "The libraries, runtimes, labels and revisions that [differ](findings.md#what-changed) between its sides." }
         comparison: { $ref: "#/components/schemas/QueryWindow" }
         container: { type: string, description: "The container, if the service has several. Each is examined alone." }
         cost: { type: number, description: "The increase of this cause alone, in all affected instances together." }
         costUnit: { type: string, description: "`cores`, `bytes`, or a unit such as `bytes/s`." }
+        deployment: { $ref: "#/components/schemas/Deployment" }
         effects: { type: array, items: { $ref: "#/components/schemas/RuntimeEffect" }, description: "Work of the runtime, such as garbage collection, that grew together with the function. `cost` does not include it." }
         endedMs: { type: integer, format: int64 }
         endpoint: { type: string, description: "The span name to which the change is confined." }
         file: { type: string, description: "The end of the path that tells `function` from its [namesakes](frames.md#functions-of-one-name)." }
         function: { type: string }
-        group: { type: string, description: "A hash of `service`, `workload`, `container` and `version`. It is the same for all causes of one deploy, and for the changes of a service without one." }
+        group: { type: string, description: "A hash of `service`, `workload`, `container` and `version`. It is the same for all causes of one version in all deployments, and for the changes of a service without a deploy." }
         growthPerHour: { type: number, description: "The growth of memory in one instance, in `costUnit`." }
         hasGrownAsWhole: { type: boolean, description: "The own function has grown with all its callees alike, as it does with more calls." }
         headline: { type: string, description: "The service and the size, such as `catalog needs 76 % more CPU since 1.1`." }
-        id: { type: string, description: "A hash of `service`, `workload`, `container`, `profileType`, `function` and `version`." }
-        instanceNames: { type: array, items: { type: string }, description: "The instances, if the change is confined to a few." }
+        id: { type: string, description: "A hash of `service`, `workload`, `container`, `deployment`, `profileType`, `function` and `version`." }
+        instanceNames: { type: array, items: { type: string }, description: "The instances, if the change is confined to a few, or if only a few run its version." }
         instances: { $ref: "#/components/schemas/InstanceCount" }
         isGradual: { type: boolean, description: "The change took days, so `sinceMs` is only the end of its baseline." }
-        isNotice: { type: boolean, description: "The finding is in the list `notices`, and alerts or fails a gate only on request. It is about another measure than CPU time, the live heap and locks, or it is too young, too short, too gradual or too uncertain for a regression." }
+        isNotice: { type: boolean, description: "The finding is in the list `notices`, and alerts or fails a gate only on request. It is about another measure than CPU time, the live heap and locks, or it is too small, young, short, gradual or uncertain for a regression." }
         isOwnCodeInferred: { type: boolean, description: "Only the names and sizes of packages make the named code [own code](frames.md#own-code). `remedy` says so too." }
+        isRestart: { type: boolean, description: "The regression came with the replacement of all instances, without a new version. Its `kind` is `deploy`." }
+        isStored: { type: boolean, description: "The search for a gate has missed the finding, but the continuous evaluation has it open." }
         kind: { $ref: "#/components/schemas/RegressionKind" }
         label: { $ref: "#/components/schemas/ConfiningLabel", description: "The value of another label, such as a tenant, to which the change is confined." }
         library: { type: string, description: "The library that has the change, if no own code has it. It is `profiling` for the work of a profiler." }
         link: { type: string, description: "The page in the UI: a path, or a URL that starts with `api.external-url`." }
-        measured: { $ref: "#/components/schemas/MeasuredChange", description: "The measured change of an affected instance, with which `size` starts, and its parts. It is missing for leaks and waiting, and if a version up to 0.6 has made the finding." }
-        parts: { type: string, description: "The parts of `measured` in words, such as `+61 % in main.save, +9 % for the runtime, +6 % load or unexplained`." }
+        measured: { $ref: "#/components/schemas/MeasuredChange", description: "The measured change of an affected instance, and its parts. It is missing for leaks and waiting, and if a version up to 0.6 has made the finding." }
+        noticeReason: { type: string, description: "The reason why a cause that was found is [not worth an alert](findings.md#which-findings-alert), as a clause that follows \"because\"." }
+        partOf: { type: string, description: "The id of the finding that leads its [incident](findings.md#incidents), if this is a further cause." }
+        parts: { type: string, description: "The parts of the measured change in words, those of a request if `size` is. An example is `+61 % in main.save, +9 % for the runtime, +6 % load or unexplained`." }
         previousVersion: { type: string, description: "The version before it, if a deploy brought the regression." }
         profileType: { type: string }
         remedy: { type: string, description: "The remedy of a rule of advice, if its work has most of the change." }
@@ -2672,14 +2720,14 @@ components:
         summary: { type: string, description: "One sentence for people, with the headline, the cause, the cost and the time." }
         topic: { $ref: "#/components/schemas/Topic", description: "`topic`, `size`, `headline` and `cause` are missing if a version up to 0.5 has made the finding." }
         traffic: { type: array, items: { $ref: "#/components/schemas/TrafficLine" }, description: "`requests` in words." }
-        version: { type: string, description: "The version that brought the regression. It is absent if no deploy did." }
+        version: { type: string, description: "The version that brought the regression. It is absent if no new version did." }
         versionLabel: { type: string, description: "The label that names the versions of the service." }
         waiting: { $ref: "#/components/schemas/Waiting", description: "The waiting in `costUnit`, for a finding about waiting, whose shares say little." }
         workload: { type: string, description: "The label `workload`, without endings such as `-canary`." }
     RegressionKind:
       type: string
       enum: [deploy, change, growth]
-      description: "`deploy`: A version needs more than the one before it. `change`: A function needs more since some time, without a deploy. `growth`: The live heap keeps growing."
+      description: "`deploy`: A version needs more than the one before it, or the instances after a restart more than those before. `change`: A function needs more since some time, without a deploy. `growth`: The live heap keeps growing."
     RegressionReport:
       type: object
       required: [fromMs, untilMs, regressions, services, deploys, partial]
@@ -2690,7 +2738,7 @@ components:
         lockRegressions: { type: array, items: { $ref: "#/components/schemas/Regression" }, description: "The findings about locks. They are in `regressions` instead if no other type was examined." }
         lockServices: { type: array, items: { $ref: "#/components/schemas/ServiceCheck" }, description: "The entries of `services` for `lockRegressions`." }
         noticeServices: { type: array, items: { $ref: "#/components/schemas/ServiceCheck" }, description: "The entries of `services` for the further measures, which can only have notices. Another measure has an entry if its search for notices has failed." }
-        notices: { type: array, items: { $ref: "#/components/schemas/Regression" }, description: "The findings that are only listed: those about further measures, and young, short or gradual changes." }
+        notices: { type: array, items: { $ref: "#/components/schemas/Regression" }, description: "The findings that are only listed: those about further measures, and small, young, short or gradual changes." }
         partial: { type: boolean, description: "Regressions may be missing, because a service is `partial` or `skipped`. A skipped entry of `lockServices` or `noticeServices` does not count." }
         partialReason: { type: string, description: "A sentence that says why the answer is `partial`." }
         regressions: { type: array, items: { $ref: "#/components/schemas/Regression" }, description: "The findings, the most expensive first. Costs in cores come before costs in bytes." }
@@ -2727,6 +2775,13 @@ components:
       type: string
       enum: [slower, faster, moved, follows, noise, traffic]
       description: "`slower`: The function is a cause: it grew beyond noise, and no other function explains that. `faster`: The function is a cause of a saving. That also needs a lower measured cost. `moved`: The function was renamed or inlined, or another caller does its work. `follows`: The function changed because of a cause. `noise`: The function changed within noise, or not at all. `traffic`: The function changed with the requests of `endpoint`, at about the same cost of each."
+    RowNote:
+      type: object
+      description: "A remark on one row, for people. Its words can change between versions."
+      required: [words]
+      properties:
+        functions: { type: array, items: { type: string }, description: "The functions that follow the words." }
+        words: { type: string, description: "Such as `3× as much`, `called by` or `moved from`." }
     RuntimeEffect:
       type: object
       required: [work, cost]
@@ -2739,6 +2794,7 @@ components:
       required: [service, profileType, status]
       properties:
         container: { type: string }
+        deployment: { $ref: "#/components/schemas/Deployment" }
         profileType: { type: string }
         reason: { type: string, description: "The reason for the status. With `examined`, it is a limit of the search, if there is one." }
         service: { type: string }
@@ -2762,8 +2818,10 @@ components:
         instances: { type: number }
         marks: { type: array, items: { $ref: "#/components/schemas/Mark" } }
         runSeconds: { type: number, description: "The length of the run, if the sides are [runs that end](findings.md#runs). A cost times this is its amount. `common`, `verdict`, and the `kind` and `change` of rows are then about amounts." }
+        sparse: { type: boolean, description: "The side has [too little data](quantities.md#trends) to be a baseline." }
         sum: { type: integer, format: int64, description: "The plain sum of the samples." }
-        value: { type: number, description: "The rate or level of all instances together. Like `instances`, it leaves out the minutes of a [rollout](findings.md#totals-of-versions)." }
+        time: { $ref: "#/components/schemas/ComparedTime", description: "Present if only [a part of the range](findings.md#the-compared-time) is compared. All figures of the report are then of that time, except `coverage`, `marks` and the warnings about them." }
+        value: { type: number, description: "The rate or level of all instances together." }
     SourceAnswer:
       oneOf: [{ type: object, additionalProperties: false, required: [source], properties: { source: { $ref: "#/components/schemas/SourceText" } } }, { type: object, additionalProperties: false, required: [absent], properties: { absent: { $ref: "#/components/schemas/Absence" } } }]
     SourceFile:
@@ -2842,9 +2900,11 @@ components:
       description: "A finding of the continuous evaluation."
       required: [id, group, kind, service, profileType, function, sinceMs, state, before, after, cost, costUnit, instances, summary, baseline, comparison, link, openedAtMs, confirmedAtMs]
       properties:
+        acceptance: { $ref: "#/components/schemas/FindingAcceptance", description: "Present if a user has accepted the finding, also if it has ended since." }
         acceptedAtMs: { type: integer, format: int64 }
-        acceptedBy: { type: string }
+        acceptedBy: { type: string, description: "The same as `acceptance.author`." }
         after: { $ref: "#/components/schemas/ShareEstimate" }
+        alertLabels: { type: object, additionalProperties: { type: string }, description: "The groups of `limits.deployment_labels` and the labels of `limits.alert_labels` that have one value in its profiles." }
         allocations: { type: number, description: "The part that `function` adds to the allocated bytes, if that explains `runtimeWork`." }
         baseline: { $ref: "#/components/schemas/QueryWindow", description: "`baseline` and `comparison` are the two sides for `/api/v1/compare`." }
         before: { $ref: "#/components/schemas/ShareEstimate", description: "The share in the baseline. It includes the work that the function has replaced." }
@@ -2852,33 +2912,41 @@ components:
         caller: { type: string, description: "The nearest own code that calls the function, unless that is own code itself." }
         callerFile: { type: string, description: "The same for `caller`." }
         cause: { type: string, description: "The own code and its work, such as `main.save spends the extra time in xml.Encode`." }
+        changed: { type: string, description: "`changes` in words, such as `go-yaml 1.9.2 → 1.9.5, revision v1 → v2`." }
+        changes: { type: array, items: { $ref: "#/components/schemas/ObservedChange" }, description: "The libraries, runtimes, labels and revisions that [differ](findings.md#what-changed) between its sides." }
         comparison: { $ref: "#/components/schemas/QueryWindow" }
         confirmedAtMs: { type: integer, format: int64, description: "The last time at which profiles showed the regression." }
         container: { type: string, description: "The container, if the service has several. Each is examined alone." }
         cost: { type: number, description: "The increase of this cause alone, in all affected instances together." }
         costUnit: { type: string, description: "`cores`, `bytes`, or a unit such as `bytes/s`." }
+        deployment: { $ref: "#/components/schemas/Deployment" }
         effects: { type: array, items: { $ref: "#/components/schemas/RuntimeEffect" }, description: "Work of the runtime, such as garbage collection, that grew together with the function. `cost` does not include it." }
         endedMs: { type: integer, format: int64 }
         endpoint: { type: string, description: "The span name to which the change is confined." }
         file: { type: string, description: "The end of the path that tells `function` from its [namesakes](frames.md#functions-of-one-name)." }
+        formerFunctions: { type: array, items: { type: string }, description: "The functions that earlier analyses named for this cause. Its alert and older links can have one of them." }
         function: { type: string }
-        group: { type: string, description: "A hash of `service`, `workload`, `container` and `version`. It is the same for all causes of one deploy, and for the changes of a service without one." }
+        group: { type: string, description: "A hash of `service`, `workload`, `container` and `version`. It is the same for all causes of one version in all deployments, and for the changes of a service without a deploy." }
         growthPerHour: { type: number, description: "The growth of memory in one instance, in `costUnit`." }
         hasGrownAsWhole: { type: boolean, description: "The own function has grown with all its callees alike, as it does with more calls." }
         headline: { type: string, description: "The service and the size, such as `catalog needs 76 % more CPU since 1.1`." }
-        id: { type: string, description: "A hash of `service`, `workload`, `container`, `profileType`, `function` and `version`." }
-        instanceNames: { type: array, items: { type: string }, description: "The instances, if the change is confined to a few." }
+        id: { type: string, description: "A hash of `service`, `workload`, `container`, `deployment`, `profileType`, `function` and `version`." }
+        instanceNames: { type: array, items: { type: string }, description: "The instances, if the change is confined to a few, or if only a few run its version." }
         instances: { $ref: "#/components/schemas/InstanceCount" }
         isGradual: { type: boolean, description: "The change took days, so `sinceMs` is only the end of its baseline." }
-        isNotice: { type: boolean, description: "The finding is in the list `notices`, and alerts or fails a gate only on request. It is about another measure than CPU time, the live heap and locks, or it is too young, too short, too gradual or too uncertain for a regression." }
+        isNotice: { type: boolean, description: "The finding is in the list `notices`, and alerts or fails a gate only on request. It is about another measure than CPU time, the live heap and locks, or it is too small, young, short, gradual or uncertain for a regression." }
         isOwnCodeInferred: { type: boolean, description: "Only the names and sizes of packages make the named code [own code](frames.md#own-code). `remedy` says so too." }
+        isRestart: { type: boolean, description: "The regression came with the replacement of all instances, without a new version. Its `kind` is `deploy`." }
+        isStored: { type: boolean, description: "The search for a gate has missed the finding, but the continuous evaluation has it open." }
         kind: { $ref: "#/components/schemas/RegressionKind" }
         label: { $ref: "#/components/schemas/ConfiningLabel", description: "The value of another label, such as a tenant, to which the change is confined." }
         library: { type: string, description: "The library that has the change, if no own code has it. It is `profiling` for the work of a profiler." }
         link: { type: string, description: "The page in the UI: a path, or a URL that starts with `api.external-url`." }
-        measured: { $ref: "#/components/schemas/MeasuredChange", description: "The measured change of an affected instance, with which `size` starts, and its parts. It is missing for leaks and waiting, and if a version up to 0.6 has made the finding." }
+        measured: { $ref: "#/components/schemas/MeasuredChange", description: "The measured change of an affected instance, and its parts. It is missing for leaks and waiting, and if a version up to 0.6 has made the finding." }
+        noticeReason: { type: string, description: "The reason why a cause that was found is [not worth an alert](findings.md#which-findings-alert), as a clause that follows \"because\"." }
         openedAtMs: { type: integer, format: int64 }
-        parts: { type: string, description: "The parts of `measured` in words, such as `+61 % in main.save, +9 % for the runtime, +6 % load or unexplained`." }
+        partOf: { type: string, description: "The id of the finding that leads its [incident](findings.md#incidents), if this is a further cause." }
+        parts: { type: string, description: "The parts of the measured change in words, those of a request if `size` is. An example is `+61 % in main.save, +9 % for the runtime, +6 % load or unexplained`." }
         previousVersion: { type: string, description: "The version before it, if a deploy brought the regression." }
         profileType: { type: string }
         remedy: { type: string, description: "The remedy of a rule of advice, if its work has most of the change." }
@@ -2893,7 +2961,7 @@ components:
         summary: { type: string, description: "One sentence for people, with the headline, the cause, the cost and the time." }
         topic: { $ref: "#/components/schemas/Topic", description: "`topic`, `size`, `headline` and `cause` are missing if a version up to 0.5 has made the finding." }
         traffic: { type: array, items: { $ref: "#/components/schemas/TrafficLine" }, description: "`requests` in words." }
-        version: { type: string, description: "The version that brought the regression. It is absent if no deploy did." }
+        version: { type: string, description: "The version that brought the regression. It is absent if no new version did." }
         versionLabel: { type: string, description: "The label that names the versions of the service." }
         waiting: { $ref: "#/components/schemas/Waiting", description: "The waiting in `costUnit`, for a finding about waiting, whose shares say little." }
         workload: { type: string, description: "The label `workload`, without endings such as `-canary`." }
@@ -2904,9 +2972,9 @@ components:
       properties:
         after: { type: number }
         allRequests: { $ref: "#/components/schemas/AllRequests", description: "Set if each request costs at least 20 % more than the causes explain." }
-        before: { type: number, description: "The requests of all instances in a second, or those of a whole run." }
+        before: { type: number, description: "The requests of all instances in a second, or those of a whole run. A finding has those of all versions." }
         change: { type: number }
-        changePerInstance: { type: number, description: "The change of the requests of one instance, if the number of instances differs." }
+        changePerInstance: { type: number, description: "The change of the requests of one instance, if that differs from `change`." }
         costOfEach: { type: number, description: "The change of the cost of all functions, divided by the requests. Gauges, waiting and wall time have none." }
         endpoints: { type: array, items: { $ref: "#/components/schemas/EndpointChange" }, description: "Up to three large endpoints whose requests have changed unlike the others. If `allRequests` is set, also those whose cost has." }
         knowsEndpoints: { type: boolean, description: "The counts have the span names of the profiles. Otherwise a busier endpoint can look slower." }
@@ -2953,6 +3021,7 @@ components:
       description: "The numbers of services, which tell \"no regressions\" from \"not judged yet\"."
       required: [judged, notJudged, notJudgedNames]
       properties:
+        furtherDeployments: { type: integer, format: int64, description: "The number of deployments beyond the first of each service." }
         judged: { type: integer, format: int64 }
         notJudged: { type: integer, format: int64 }
         notJudgedNames: { type: array, items: { type: string }, description: "Up to 20 of the services that are not judged." }

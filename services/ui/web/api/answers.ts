@@ -163,7 +163,7 @@ export interface CauseCost {
 export type CaveatKind = 'truncated' | 'sides' | 'method';
 
 /**
- * `insufficient`: There is too little data for a statement, or requests cost more at another traffic.
+ * `insufficient`: There is too little data for a statement, a change is too young, or requests cost more at another traffic.
  * `partial`: Some data could not be read, or some profiles were refused.
  * `skipped`: The time ran out, or a query failed.
  */
@@ -181,6 +181,12 @@ export interface Commits {
   url: string;
 }
 
+export interface ComparedTime {
+  fromMs: number;
+  /** Excluded. */
+  untilMs: number;
+}
+
 /** The result of a comparison for people. The texts can change between versions. */
 export interface ComparisonAnswer {
   /** The sides are [runs](findings.md#runs), or files of runs, such as their heaps. */
@@ -190,7 +196,7 @@ export interface ComparisonAnswer {
   conclusion: string;
   /** The `doubts` of the report in words. A condition can hold in spite of one. */
   doubts?: string[];
-  /** The cost of an instance and `conclusion` in one line. For runs, it is only `conclusion`. */
+  /** `lead` and `conclusion` in one line. For runs, it is only `conclusion`. */
   headline: string;
   kinds: KindWords;
   /** The [figure to show first](findings.md#the-answer). It is absent if a side is empty. */
@@ -218,7 +224,7 @@ export interface ComparisonFigure {
   before: number;
   /** The relative change. */
   change: number;
-  /** Such as `total +98.0%: 1.00 cores → 1.98 cores, 2 → 4 instances`, or `cost per instance +20.0% (noise ±2.7%)`. */
+  /** Such as `total +98.0% (noise ±2.7%), 1.00 cores → 1.98 cores, 2 → 4 instances`, or `cost per instance +20.0% (noise ±2.7%)`. */
   text: string;
 }
 
@@ -255,6 +261,8 @@ export interface ComparisonReport {
   functions: number;
   /** Only if the request has `graph`. */
   graph?: DifferenceGraph;
+  /** The type is a gauge, of which Pyroscope's calls give [the mean](differences.md#gauges). `unequal-sides` does not concern them. */
+  hasMeans?: boolean;
   /**
    * The time of an iteration of each benchmark in `files`, if it stands in for the time of such runs. The one that has
    * grown most is first.
@@ -284,6 +292,8 @@ export interface ComparisonReport {
    * empty.
    */
   totalChange?: number;
+  /** A `totalChange` up to this size is noise. It is absent without that change, and for runs. */
+  totalNoise?: number;
   unit: string;
   verdict: Conclusion;
   warnings: ComparisonWarning[];
@@ -343,6 +353,8 @@ export interface ComparisonRow {
   name: string;
   /** A `change` up to this size is noise. */
   noise: number;
+  /** The size and the callers of a cause, or the reason why the function is none. */
+  notes?: RowNote[];
   /**
    * The old name of a renamed cause, the other name or place of a moved function, or the cause that a function
    * follows.
@@ -505,6 +517,7 @@ export interface CurrentReport {
 /** The start of a version, or its return after a rollback. */
 export interface DeployMark {
   container?: string;
+  deployment?: Deployment;
   /** The tag or version of the image, if `version` is its digest. */
   imageTag?: string;
   /** The end of the version's data that follows, within the range. */
@@ -524,6 +537,19 @@ export interface DeployReport {
   partial: boolean;
 }
 
+/** One [deployment](findings.md#deployments) of a service. Each is examined alone. */
+export interface Deployment {
+  /**
+   * The value of each group of `limits.deployment_labels`, such as `environment`. A value is empty if only other
+   * deployments of the service have one.
+   */
+  labels: Record<string, string>;
+  /** The values that tell it from the other deployments of the service, such as `production, eu-1`. */
+  name?: string;
+  /** Selects its profiles among those of the service. It is missing if there are no others. */
+  selector?: string;
+}
+
 /** It has the stored sums of both sides, like the answer of `Diff`. */
 export interface DifferenceGraph {
   /** Seven numbers for each node: offset, total and self value of the left side, the same of the right side, and the index of its name. */
@@ -537,7 +563,7 @@ export interface DifferenceGraph {
 export interface Doubt {
   /** One of [these names](findings.md#conditions-and-doubts). Later versions can add others. */
   id: string;
-  /** Profiles are missing, so every condition is undecided, and plain sums mislead too. */
+  /** The right profiles are missing, so every condition is undecided, and plain sums mislead too. */
   lacksProfiles?: boolean;
   /** A clause, such as `the runs have too few samples`. */
   reason: string;
@@ -605,6 +631,15 @@ export interface EndpointRow {
  */
 export type FigureBasis = 'total' | 'instance' | 'run';
 
+/** The terms on which a user has accepted a finding. */
+export interface FindingAcceptance {
+  /** The credential or the person that accepted it, and the name that the request stated. */
+  author?: string;
+  /** The finding opens again at this time, if it still holds. */
+  endMs?: number;
+  reason?: string;
+}
+
 /** The one size of a finding, which every page, command and alert repeats. */
 export interface FindingSize {
   /**
@@ -612,7 +647,7 @@ export interface FindingSize {
    * instance, or of the waiting of the function. Missing for a leak, and if the baseline is near zero.
    */
   change?: number;
-  /** Such as `76 % more CPU`, `grows by 320 MiB an hour` or `waits 6 times as long`. */
+  /** Such as `76 % more CPU`, `13 % more CPU per request`, `grows by 320 MiB an hour` or `waits 6 times as long`. */
   text: string;
 }
 
@@ -738,6 +773,11 @@ export interface Mark {
 
 /** Each figure is a part of the former cost of an instance. The four parts add up to `change`. */
 export interface MeasuredChange {
+  /**
+   * The change of the whole cost at equal load, with the savings in other functions. It comes from counts of requests if the
+   * traffic is equal, and otherwise from the unchanged stacks. Missing if only some instances of a version have the cause.
+   */
+  atEqualLoad?: number;
   /** The change of the rate of an instance, or of the amount of a short run. */
   change: number;
   /** The growth of the function beyond the load. */
@@ -795,6 +835,25 @@ export interface NameOrigin {
   total: number;
 }
 
+/** A difference between the sides of a finding. It came at the same time, and need not be the cause. */
+export interface ObservedChange {
+  /** It is empty if the label was removed. */
+  after: string;
+  /** The version or value in the baseline. It is empty if the baseline lacks the label. */
+  before: string;
+  kind: ObservedChangeKind;
+  /** The name of the library, the runtime or the label. */
+  name: string;
+}
+
+/**
+ * `library`: The version in the paths of a library that the own code of the finding calls.
+ * `runtime`: The version of the language's runtime, from a label or from paths.
+ * `label`: Another label that all instances share.
+ * `revision`: The commit or tag of the service, from a label such as `service_git_ref`.
+ */
+export type ObservedChangeKind = 'library' | 'runtime' | 'label' | 'revision';
+
 /** The [price](../using/advice.md#prices) of one core or one byte. */
 export interface Price {
   currency: string;
@@ -810,7 +869,11 @@ export interface QueryWindow {
 }
 
 export interface Regression {
+  /** Present if a user has accepted the finding, also if it has ended since. */
+  acceptance?: FindingAcceptance;
   after: ShareEstimate;
+  /** The groups of `limits.deployment_labels` and the labels of `limits.alert_labels` that have one value in its profiles. */
+  alertLabels?: Record<string, string>;
   /** The part that `function` adds to the allocated bytes, if that explains `runtimeWork`. */
   allocations?: number;
   /** `baseline` and `comparison` are the two sides for `/api/v1/compare`. */
@@ -825,6 +888,10 @@ export interface Regression {
   callerFile?: string;
   /** The own code and its work, such as `main.save spends the extra time in xml.Encode`. */
   cause?: string;
+  /** `changes` in words, such as `go-yaml 1.9.2 → 1.9.5, revision v1 → v2`. */
+  changed?: string;
+  /** The libraries, runtimes, labels and revisions that [differ](findings.md#what-changed) between its sides. */
+  changes?: ObservedChange[];
   comparison: QueryWindow;
   /** The container, if the service has several. Each is examined alone. */
   container?: string;
@@ -832,6 +899,7 @@ export interface Regression {
   cost: number;
   /** `cores`, `bytes`, or a unit such as `bytes/s`. */
   costUnit: string;
+  deployment?: Deployment;
   /**
    * Work of the runtime, such as garbage collection, that grew together with the function. `cost` does not include
    * it.
@@ -844,8 +912,8 @@ export interface Regression {
   file?: string;
   function: string;
   /**
-   * A hash of `service`, `workload`, `container` and `version`. It is the same for all causes of one deploy, and for
-   * the changes of a service without one.
+   * A hash of `service`, `workload`, `container` and `version`. It is the same for all causes of one version in all
+   * deployments, and for the changes of a service without a deploy.
    */
   group: string;
   /** The growth of memory in one instance, in `costUnit`. */
@@ -854,20 +922,24 @@ export interface Regression {
   hasGrownAsWhole?: boolean;
   /** The service and the size, such as `catalog needs 76 % more CPU since 1.1`. */
   headline?: string;
-  /** A hash of `service`, `workload`, `container`, `profileType`, `function` and `version`. */
+  /** A hash of `service`, `workload`, `container`, `deployment`, `profileType`, `function` and `version`. */
   id: string;
-  /** The instances, if the change is confined to a few. */
+  /** The instances, if the change is confined to a few, or if only a few run its version. */
   instanceNames?: string[];
   instances: InstanceCount;
   /** The change took days, so `sinceMs` is only the end of its baseline. */
   isGradual?: boolean;
   /**
    * The finding is in the list `notices`, and alerts or fails a gate only on request. It is about another measure
-   * than CPU time, the live heap and locks, or it is too young, too short, too gradual or too uncertain for a regression.
+   * than CPU time, the live heap and locks, or it is too small, young, short, gradual or uncertain for a regression.
    */
   isNotice?: boolean;
   /** Only the names and sizes of packages make the named code [own code](frames.md#own-code). `remedy` says so too. */
   isOwnCodeInferred?: boolean;
+  /** The regression came with the replacement of all instances, without a new version. Its `kind` is `deploy`. */
+  isRestart?: boolean;
+  /** The search for a gate has missed the finding, but the continuous evaluation has it open. */
+  isStored?: boolean;
   kind: RegressionKind;
   /** The value of another label, such as a tenant, to which the change is confined. */
   label?: ConfiningLabel;
@@ -876,11 +948,18 @@ export interface Regression {
   /** The page in the UI: a path, or a URL that starts with `api.external-url`. */
   link: string;
   /**
-   * The measured change of an affected instance, with which `size` starts, and its parts. It is missing for leaks and
-   * waiting, and if a version up to 0.6 has made the finding.
+   * The measured change of an affected instance, and its parts. It is missing for leaks and waiting,
+   * and if a version up to 0.6 has made the finding.
    */
   measured?: MeasuredChange;
-  /** The parts of `measured` in words, such as `+61 % in main.save, +9 % for the runtime, +6 % load or unexplained`. */
+  /**
+   * The reason why a cause that was found is [not worth an alert](findings.md#which-findings-alert), as a clause that follows
+   * "because".
+   */
+  noticeReason?: string;
+  /** The id of the finding that leads its [incident](findings.md#incidents), if this is a further cause. */
+  partOf?: string;
+  /** The parts of the measured change in words, those of a request if `size` is. An example is `+61 % in main.save, +9 % for the runtime, +6 % load or unexplained`. */
   parts?: string;
   /** The version before it, if a deploy brought the regression. */
   previousVersion?: string;
@@ -907,7 +986,7 @@ export interface Regression {
   topic?: Topic;
   /** `requests` in words. */
   traffic?: TrafficLine[];
-  /** The version that brought the regression. It is absent if no deploy did. */
+  /** The version that brought the regression. It is absent if no new version did. */
   version?: string;
   /** The label that names the versions of the service. */
   versionLabel?: string;
@@ -918,7 +997,7 @@ export interface Regression {
 }
 
 /**
- * `deploy`: A version needs more than the one before it.
+ * `deploy`: A version needs more than the one before it, or the instances after a restart more than those before.
  * `change`: A function needs more since some time, without a deploy.
  * `growth`: The live heap keeps growing.
  */
@@ -939,7 +1018,7 @@ export interface RegressionReport {
    * search for notices has failed.
    */
   noticeServices?: ServiceCheck[];
-  /** The findings that are only listed: those about further measures, and young, short or gradual changes. */
+  /** The findings that are only listed: those about further measures, and small, young, short or gradual changes. */
   notices?: Regression[];
   /**
    * Regressions may be missing, because a service is `partial` or `skipped`. A skipped entry of `lockServices` or
@@ -1003,6 +1082,14 @@ export interface RowCost {
  */
 export type RowKind = 'slower' | 'faster' | 'moved' | 'follows' | 'noise' | 'traffic';
 
+/** A remark on one row, for people. Its words can change between versions. */
+export interface RowNote {
+  /** The functions that follow the words. */
+  functions?: string[];
+  /** Such as `3× as much`, `called by` or `moved from`. */
+  words: string;
+}
+
 export interface RuntimeEffect {
   cost: number;
   work: 'garbage-collection' | 'preemption' | 'compilation';
@@ -1011,6 +1098,7 @@ export interface RuntimeEffect {
 /** The outcome of the search in one profile type of a service. */
 export interface ServiceCheck {
   container?: string;
+  deployment?: Deployment;
   profileType: string;
   /** The reason for the status. With `examined`, it is a limit of the search, if there is one. */
   reason?: string;
@@ -1041,9 +1129,16 @@ export interface SideSummary {
    * `common`, `verdict`, and the `kind` and `change` of rows are then about amounts.
    */
   runSeconds?: number;
+  /** The side has [too little data](quantities.md#trends) to be a baseline. */
+  sparse?: boolean;
   /** The plain sum of the samples. */
   sum: number;
-  /** The rate or level of all instances together. Like `instances`, it leaves out the minutes of a [rollout](findings.md#totals-of-versions). */
+  /**
+   * Present if only [a part of the range](findings.md#the-compared-time) is compared. All figures of the report are then of that
+   * time, except `coverage`, `marks` and the warnings about them.
+   */
+  time?: ComparedTime;
+  /** The rate or level of all instances together. */
   value: number;
 }
 
@@ -1141,9 +1236,14 @@ export type Topic = 'slower' | 'leak' | 'lock' | 'waiting' | 'allocations';
 
 /** A finding of the continuous evaluation. */
 export interface TrackedRegression {
+  /** Present if a user has accepted the finding, also if it has ended since. */
+  acceptance?: FindingAcceptance;
   acceptedAtMs?: number;
+  /** The same as `acceptance.author`. */
   acceptedBy?: string;
   after: ShareEstimate;
+  /** The groups of `limits.deployment_labels` and the labels of `limits.alert_labels` that have one value in its profiles. */
+  alertLabels?: Record<string, string>;
   /** The part that `function` adds to the allocated bytes, if that explains `runtimeWork`. */
   allocations?: number;
   /** `baseline` and `comparison` are the two sides for `/api/v1/compare`. */
@@ -1158,6 +1258,10 @@ export interface TrackedRegression {
   callerFile?: string;
   /** The own code and its work, such as `main.save spends the extra time in xml.Encode`. */
   cause?: string;
+  /** `changes` in words, such as `go-yaml 1.9.2 → 1.9.5, revision v1 → v2`. */
+  changed?: string;
+  /** The libraries, runtimes, labels and revisions that [differ](findings.md#what-changed) between its sides. */
+  changes?: ObservedChange[];
   comparison: QueryWindow;
   /** The last time at which profiles showed the regression. */
   confirmedAtMs: number;
@@ -1167,6 +1271,7 @@ export interface TrackedRegression {
   cost: number;
   /** `cores`, `bytes`, or a unit such as `bytes/s`. */
   costUnit: string;
+  deployment?: Deployment;
   /**
    * Work of the runtime, such as garbage collection, that grew together with the function. `cost` does not include
    * it.
@@ -1177,10 +1282,12 @@ export interface TrackedRegression {
   endpoint?: string;
   /** The end of the path that tells `function` from its [namesakes](frames.md#functions-of-one-name). */
   file?: string;
+  /** The functions that earlier analyses named for this cause. Its alert and older links can have one of them. */
+  formerFunctions?: string[];
   function: string;
   /**
-   * A hash of `service`, `workload`, `container` and `version`. It is the same for all causes of one deploy, and for
-   * the changes of a service without one.
+   * A hash of `service`, `workload`, `container` and `version`. It is the same for all causes of one version in all
+   * deployments, and for the changes of a service without a deploy.
    */
   group: string;
   /** The growth of memory in one instance, in `costUnit`. */
@@ -1189,20 +1296,24 @@ export interface TrackedRegression {
   hasGrownAsWhole?: boolean;
   /** The service and the size, such as `catalog needs 76 % more CPU since 1.1`. */
   headline?: string;
-  /** A hash of `service`, `workload`, `container`, `profileType`, `function` and `version`. */
+  /** A hash of `service`, `workload`, `container`, `deployment`, `profileType`, `function` and `version`. */
   id: string;
-  /** The instances, if the change is confined to a few. */
+  /** The instances, if the change is confined to a few, or if only a few run its version. */
   instanceNames?: string[];
   instances: InstanceCount;
   /** The change took days, so `sinceMs` is only the end of its baseline. */
   isGradual?: boolean;
   /**
    * The finding is in the list `notices`, and alerts or fails a gate only on request. It is about another measure
-   * than CPU time, the live heap and locks, or it is too young, too short, too gradual or too uncertain for a regression.
+   * than CPU time, the live heap and locks, or it is too small, young, short, gradual or uncertain for a regression.
    */
   isNotice?: boolean;
   /** Only the names and sizes of packages make the named code [own code](frames.md#own-code). `remedy` says so too. */
   isOwnCodeInferred?: boolean;
+  /** The regression came with the replacement of all instances, without a new version. Its `kind` is `deploy`. */
+  isRestart?: boolean;
+  /** The search for a gate has missed the finding, but the continuous evaluation has it open. */
+  isStored?: boolean;
   kind: RegressionKind;
   /** The value of another label, such as a tenant, to which the change is confined. */
   label?: ConfiningLabel;
@@ -1211,12 +1322,19 @@ export interface TrackedRegression {
   /** The page in the UI: a path, or a URL that starts with `api.external-url`. */
   link: string;
   /**
-   * The measured change of an affected instance, with which `size` starts, and its parts. It is missing for leaks and
-   * waiting, and if a version up to 0.6 has made the finding.
+   * The measured change of an affected instance, and its parts. It is missing for leaks and waiting,
+   * and if a version up to 0.6 has made the finding.
    */
   measured?: MeasuredChange;
+  /**
+   * The reason why a cause that was found is [not worth an alert](findings.md#which-findings-alert), as a clause that follows
+   * "because".
+   */
+  noticeReason?: string;
   openedAtMs: number;
-  /** The parts of `measured` in words, such as `+61 % in main.save, +9 % for the runtime, +6 % load or unexplained`. */
+  /** The id of the finding that leads its [incident](findings.md#incidents), if this is a further cause. */
+  partOf?: string;
+  /** The parts of the measured change in words, those of a request if `size` is. An example is `+61 % in main.save, +9 % for the runtime, +6 % load or unexplained`. */
   parts?: string;
   /** The version before it, if a deploy brought the regression. */
   previousVersion?: string;
@@ -1244,7 +1362,7 @@ export interface TrackedRegression {
   topic?: Topic;
   /** `requests` in words. */
   traffic?: TrafficLine[];
-  /** The version that brought the regression. It is absent if no deploy did. */
+  /** The version that brought the regression. It is absent if no new version did. */
   version?: string;
   /** The label that names the versions of the service. */
   versionLabel?: string;
@@ -1259,10 +1377,10 @@ export interface TrafficChange {
   after: number;
   /** Set if each request costs at least 20 % more than the causes explain. */
   allRequests?: AllRequests;
-  /** The requests of all instances in a second, or those of a whole run. */
+  /** The requests of all instances in a second, or those of a whole run. A finding has those of all versions. */
   before: number;
   change: number;
-  /** The change of the requests of one instance, if the number of instances differs. */
+  /** The change of the requests of one instance, if that differs from `change`. */
   changePerInstance?: number;
   /** The change of the cost of all functions, divided by the requests. Gauges, waiting and wall time have none. */
   costOfEach?: number;
@@ -1315,6 +1433,8 @@ export interface Waiting {
 
 /** The numbers of services, which tell "no regressions" from "not judged yet". */
 export interface WatchedServices {
+  /** The number of deployments beyond the first of each service. */
+  furtherDeployments?: number;
   judged: number;
   notJudged: number;
   /** Up to 20 of the services that are not judged. */
