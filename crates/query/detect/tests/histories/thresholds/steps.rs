@@ -56,3 +56,15 @@ fn a_side_grows_from_half_an_hour_to_four_hours_until_it_has_100_000_samples() {
     // 0.17 cores and a tenth more have 1,122 samples in a minute, and 100,980 in 90.
     assert_eq!([2.0, 0.17, 0.01].map(minutes), [30, 90, 240]);
 }
+
+#[test]
+fn a_renamed_package_hides_no_step_at_another_time() {
+    let stacks = |at: usize| {
+        let package = if at < HOUR { "old" } else { "new" };
+        let cart = Stacks::default().with("my.cart", within(0..2 * HOUR + 30, at, 0.2, 0.26));
+        (0..45).fold(cart, |all, number| {
+            all.with(&format!("my.list;{package}.f{number}"), 0.03 + 0.000_2 * f64::from(number))
+        })
+    };
+    assert_eq!(Script::new(SHARES).pods(1, "1", 0..4 * HOUR, stacks).found(), "my.cart");
+}

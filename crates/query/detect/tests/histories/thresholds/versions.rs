@@ -163,3 +163,13 @@ fn a_new_function_may_be_old_work_if_its_caller_has_lost_a_quarter_of_that() {
 fn a_new_function_may_be_old_work_if_all_others_move_by_a_fifth() {
     assert_eq!([0.14, 0.2].map(|scatter| findings_of_encode(0.0, scatter)), [1, 0]);
 }
+
+#[test]
+fn a_version_whose_compiler_has_3_percent_against_1_is_compared_after_a_warm_up() {
+    let skipped_minutes = |compilation: f64| {
+        let stacks = |cart, compilation| with_cart(cart, 0.0).with_thread("thread;CompileBroker::run", compilation);
+        let found = deploy(|_| stacks(1.0, 0.01), |_| stacks(2.0, compilation)).only();
+        minute(found.scopes.after.from_ms) - DEPLOY
+    };
+    assert_eq!([0.018, 0.03].map(skipped_minutes), [0, 15]);
+}
