@@ -104,7 +104,7 @@ fn the_leading_figure_and_the_condition_on_cost_have_the_true_change_of_each_kin
     let histories = [
         ("late-canary", "instance", ["33333333", "     111"]),
         ("rolling", "total", ["333321", "    123333"]),
-        ("surge", "total", ["333321", "   1233333"]),
+        ("surge", "total", ["3333321", "    1233333"]),
         ("blue-green", "total", ["222222", "    222222"]),
         ("standby", "total", ["2222ssss", "  ss2222"]),
         ("scale-down", "total", ["4444", "    2222"]),
