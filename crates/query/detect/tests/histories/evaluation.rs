@@ -124,6 +124,21 @@ fn regressions_in_random_histories_are_found_and_harmless_events_are_not() {
 }
 
 #[test]
+#[ignore = "long: examines many random histories"]
+fn harmless_restarts_are_no_regressions_and_drift_is_no_young_change() {
+    for seed in seeds_or(500_000..500_008) {
+        let mut plan = Plan::new(seed);
+        let starts = plan.add_deploys(3);
+        let service = Service { has_versions: false, ..plan.finish() };
+        assert_eq!(service.detect(0..2 * DAY).regressions, [], "{seed}");
+        // No rollout runs at these times.
+        for start in &starts[starts.len() - 3..] {
+            assert_eq!(service.detect(start - HOUR..*start).young, [], "{seed}, before minute {start}");
+        }
+    }
+}
+
+#[test]
 fn a_renamed_package_hides_no_step_at_another_time() {
     // Four hours after the step of this history, a deploy gives more than 40 functions new names.
     let [.., large] = evaluate(100_019..100_020, false);

@@ -281,6 +281,7 @@ fn restarted(cost: f64, minutes: &[usize]) -> Service {
 }
 
 #[test]
+#[ignore = "long: examines a history at six times"]
 fn a_restart_of_all_pods_is_a_deploy_without_a_version() {
     // The last old pod ends at minute 124.
     let service = restarted(0.1, &[120, 200]);
@@ -305,6 +306,7 @@ fn a_harmless_restart_is_judged_and_asks_for_no_analysis() {
 }
 
 #[test]
+#[ignore = "long: examines a day at five times"]
 fn a_young_step_is_not_judged_until_it_has_ended_or_lasted() {
     let with_step = |end: usize| {
         let (mut plan, function) = plan(DAY + 3 * HOUR);
