@@ -220,3 +220,26 @@ fn a_rolled_back_version_can_be_accepted_for_its_next_rollout() {
     find(&mut findings, &[again], 210);
     assert!(firing(&findings).is_empty());
 }
+
+/// Returns the findings of a sample, after checking that they are written as they were read.
+fn read_whole(sample: &str) -> Findings {
+    let stored = serde_json::from_str::<serde_json::Value>(sample).unwrap()["value"].take();
+    let findings: Findings = serde_json::from_value(stored.clone()).unwrap();
+    assert_eq!(json!(findings), stored);
+    findings
+}
+
+#[test]
+fn a_stored_finding_of_version_0_7_is_read_whole_and_keeps_its_alert() {
+    let findings = read_whole(include_str!("../../../../../../../tests/golden/findings/1-with-requests.json"));
+    assert_eq!(findings.alerting(AlsoAlerting::default())[0].regression, findings.tracked[0].regression);
+}
+
+#[test]
+fn stored_findings_keep_the_alerts_and_acceptances_that_version_0_8_adds() {
+    let findings = read_whole(include_str!("../../../../../../../tests/golden/findings/1-with-incidents.json"));
+    assert_eq!(firing(&findings), ["process_cpu:cpu:nanoseconds:cpu:nanoseconds encode"]);
+    let accepted = &findings.tracked[2];
+    assert!(accepted.is_only_listed);
+    assert_eq!(accepted.terms().words(), "accepted by alice until 2099-01-01T00:00:00Z: TLS for all calls");
+}
