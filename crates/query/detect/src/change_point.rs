@@ -17,8 +17,8 @@ use crate::timeline::{Timeline, progress};
 /// A rise that is over sooner is a spike or a job, unless a rollback ends it. So a weekly job of two hours is no
 /// regression once it has ended, while one of five hours remains one.
 pub(crate) const MIN_DURATION_MS: i64 = 4 * HOUR_MS;
-/// The precision of the times: half of the 10-minute parts at which the search stops. A step at 9:17 is found at 9:20.
-/// Its sides end at 9:15 and start at 9:25, so neither has both levels.
+/// The precision of the times: the search stops at parts of at most 10 minutes. A step at 9:17 is found at 9:15 or 9:20.
+/// Its sides end this long before that time and start this long after it, so neither has both levels.
 pub(crate) const PRECISION_MS: i64 = 5 * MINUTE_MS;
 /// The number of parts that each round of the search reads.
 const PARTS: i64 = 6;

@@ -14,7 +14,7 @@ use crate::statistics::{Share, excess_variance};
 use crate::suspect::Suspect;
 
 /// A cause may be old work if its caller has lost code with this part of its change. So a new `encode` with 4 % is
-/// doubted if an old `marshal` with 1 % is gone from the same caller.
+/// doubted if old functions with 1 % together are gone from the same caller.
 const MIN_LOST: f64 = 0.25;
 /// The caller of a doubted cause must grow by this many standard deviations of sampling.
 const MIN_CALLER_SCORE: f64 = 2.0;
@@ -22,7 +22,7 @@ const MIN_CALLER_SCORE: f64 = 2.0;
 /// causes are doubted.
 const GROSS_SCATTER: f64 = 0.15;
 /// A cause whose logarithm changes by this much does not count for the scatter. A function that has doubled would
-/// otherwise hide a second regression.
+/// otherwise hide a second regression, whose share has also risen.
 const GROSS_CHANGE: f64 = 0.3;
 /// The shares of the functions that show the scatter. Smaller ones show mostly sampling, and the share of `main` cannot
 /// vary.

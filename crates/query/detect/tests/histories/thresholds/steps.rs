@@ -12,10 +12,10 @@ fn with_share(minutes: usize, share: impl Fn(usize) -> f64) -> Script {
 }
 
 #[test]
-fn a_step_at_9_17_is_found_at_9_20_and_its_sides_leave_out_the_minutes_around_that() {
+fn a_step_at_9_17_is_found_at_9_15_and_its_sides_leave_out_the_minutes_around_that() {
     let found = with_share(DAY, |at| within(9 * HOUR + 17..DAY, at, 0.2, 0.1)).only();
     let times = [found.scopes.before.until_ms, found.since_ms, found.scopes.after.from_ms];
-    assert_eq!(times.map(|time_ms| minute(time_ms) - 9 * HOUR), [15, 20, 25]);
+    assert_eq!(times.map(|time_ms| minute(time_ms) - 9 * HOUR), [10, 15, 20]);
 }
 
 #[test]

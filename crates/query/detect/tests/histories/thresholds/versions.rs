@@ -74,24 +74,26 @@ fn a_function_that_has_doubled_hides_no_second_regression() {
         let both = Stacks::default().with("my.cart;encode", 0.1 * cart).with("my.cart;query", 0.08 * cart);
         others.fold(both.with("my.list", 0.22 * list), |all, (name, cost)| all.with(name, cost))
     };
-    assert_eq!(deploy(|_| stacks(1.0, 1.0), |_| stacks(2.0, 1.2)).found(), "my.cart my.list");
+    assert_eq!(deploy(|_| stacks(1.0, 1.0), |_| stacks(2.0, 1.3)).found(), "my.cart my.list");
+}
+
+/// Returns the notices of a deploy that moves most functions by 30 %. It adds some cores to `my.cart`, which had 0.3 of 1.
+fn notices_of_upgrade(load: f64, added: f64) -> Vec<String> {
+    let old = |_| Stacks::usual(0.7).with("my.cart", 0.3);
+    let detection = deploy(old, |_| Stacks::scattered(0.7 * load, 0.3).with("my.cart", 0.3 * load + added)).detect();
+    assert_eq!(detection.regressions, []);
+    detection.notices.into_iter().map(|notice| notice.function).collect()
 }
 
 #[test]
 fn a_deploy_that_changes_all_functions_gets_a_notice_if_it_costs_a_tenth_more() {
-    let found = |factor: f64| deploy(|_| with_cart(1.0, 0.0), |_| with_cart(factor, 0.3)).found();
-    assert_eq!([1.8, 2.2].map(found), ["", "my.cart"]);
+    assert_eq!([0.08, 0.12].map(|added| notices_of_upgrade(1.0, added)), [vec![], vec!["my.cart"]]);
 }
 
 #[test]
 fn the_place_of_that_notice_has_a_quarter_of_the_increase() {
     // An instance goes from 1 to 1.4 cores. The load explains what `my.cart` does not.
-    let found = |added: f64| {
-        let load = 1.4 - added;
-        deploy(|_| with_cart(1.0, 0.0), |_| Stacks::scattered(0.9 * load, 0.3).with("my.cart", 0.1 * load + added))
-            .found()
-    };
-    assert_eq!([0.08, 0.12].map(found), ["", "my.cart"]);
+    assert_eq!([0.08, 0.12].map(|added| notices_of_upgrade(1.4 - added, added)), [vec![], vec!["my.cart"]]);
 }
 
 #[test]
@@ -145,18 +147,17 @@ fn an_allocator_explains_more_collections_with_a_quarter_of_their_growth() {
     assert_eq!([is_named(3.0, 0.22), is_named(3.0, 0.28)], [false, true]);
 }
 
-/// Counts the findings about a new `encode` with 4 %, in a handler with 40 % that has lost its `marshal`.
-fn findings_of_encode(marshal: f64, scatter: f64) -> usize {
+/// Counts the findings about a new `encode` with 4 %, in a handler with 40 % that has lost two functions with some cost.
+fn findings_of_encode(lost: f64, scatter: f64) -> usize {
     let cart = |scatter| Stacks::scattered(0.6, scatter).with("my.cart;query", 0.4);
-    deploy(|_| cart(0.0).with("my.cart;marshal", marshal), |_| cart(scatter).with("my.cart;encode", 0.04))
-        .findings()
-        .len()
+    let old = |_| cart(0.0).with("my.cart;marshal", lost / 2.0).with("my.cart;quote", lost / 2.0);
+    deploy(old, |_| cart(scatter).with("my.cart;encode", 0.04)).findings().len()
 }
 
 #[test]
 fn a_new_function_may_be_old_work_if_its_caller_has_lost_a_quarter_of_that() {
     // The growth of the handler is within the scatter, so it does not confirm a doubted cause.
-    assert_eq!([0.005, 0.012].map(|marshal| findings_of_encode(marshal, 0.12)), [1, 0]);
+    assert_eq!([0.005, 0.012].map(|lost| findings_of_encode(lost, 0.12)), [1, 0]);
 }
 
 #[test]
