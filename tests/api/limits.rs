@@ -37,9 +37,11 @@ fn goldens() -> Vec<Golden> {
 }
 
 /// Limits that do not change a response, with the reason or the test for them.
-const WITHOUT_ANSWER: [(&str, &str); 21] = [
+const WITHOUT_ANSWER: [(&str, &str); 24] = [
+    ("alert_labels", "cluster/deployments.rs: only findings change"),
     ("align_series_steps", "services/compactor: only the times of the points change"),
     ("debug_info_retention_period", "crates/storage/debuginfo: unused files expire"),
+    ("deployment_labels", "cluster/deployments.rs: only findings change"),
     ("max_debug_info_files", "debuginfo.rs: needs an ELF file"),
     ("max_debug_info_size_bytes", "debuginfo.rs: needs an ELF file"),
     ("max_debug_info_storage_bytes", "crates/storage/debuginfo: needs an ELF file"),
