@@ -118,7 +118,8 @@ export function ownCode(source: Tree, codeOf: CodeOf, isKept = mayBeOwn): Tree {
     isProfiling[node] = !isShown && (ofProfiler[id] || isProfiling[above]) ? 1 : 0;
     // An agent also wraps other libraries, whose work stays theirs.
     isInAgent[node] = kept[node] === 0 && (ofAgent[id] || (builtIn[id] && isInAgent[above])) ? 1 : 0;
-    target[node] = isProfiling[node] || isInAgent[node] ? childOf(0, names.length - 2) : kept[node] || childOf(0, names.length - 1);
+    target[node] =
+      isProfiling[node] || isInAgent[node] ? childOf(0, names.length - 2) : kept[node] || childOf(0, names.length - 1);
   }
   const selves = source.selves.map((self) => {
     const sums = new Float64Array(parent.length);

@@ -5,21 +5,23 @@ use std::convert::Infallible;
 use flamestore_detect::Detection;
 use flamestore_model::senders::WarmUp;
 
-use crate::generator::{ALL, HOUR};
+use crate::generator::{ALL, HOUR, Plan};
 use crate::service::Service;
 use crate::situations::{heap, plan};
 
-const DEPLOYED: usize = 2 * HOUR;
+const DEPLOYED: usize = HOUR;
 
 /// Returns a JVM whose new version has more work in one function, depending on the hours since its start.
 fn deployed(added: fn(f64) -> f64) -> Service {
-    let (mut plan, function) = plan(4 * HOUR);
+    let (mut plan, function) = plan(2 * HOUR);
     let (_, work) = plan.add_work(function, 3, 1.0);
     work.builds = 1..2;
     work.by_age = Some(added);
-    plan.daily_load = 0.0;
     plan.roll_out(1, DEPLOYED, 0, ALL);
-    Service { warm_up: WarmUp::Slow, ..plan.finish() }
+    let mut service = Plan { pods: 2, daily_load: 0.0, mix: 0.0, ..plan }.finish();
+    // With equal machines and a constant load, the added work is the whole change.
+    service.machines.iter_mut().for_each(|(load, _)| *load = 1.0);
+    Service { warm_up: WarmUp::Slow, ..service }
 }
 
 fn at_age(service: &Service, minutes: usize) -> Detection<Infallible> {
@@ -54,6 +56,7 @@ fn only_a_gross_cause_is_reported_during_the_warm_up() {
 /// Returns a heap of 1 GB, to which one function of the new version adds some GB.
 fn deployed_heap(held: fn(f64) -> f64) -> Service {
     let (service, _) = heap(held, |plan| {
+        plan.pods = 2;
         plan.daily_load = 0.0;
         plan.extras[0].builds = 1..2;
         plan.roll_out(1, DEPLOYED, 0, ALL);
@@ -92,6 +95,7 @@ fn a_leak_that_comes_back_in_the_next_process_is_a_regression() {
     let (service, _) = heap(
         |hours| 2.0 * hours,
         |plan| {
+            plan.pods = 2;
             plan.extras[0].builds = 1..2;
             [0, 40].into_iter().for_each(|age| plan.roll_out(1, DEPLOYED + age, 0, ALL));
         },
