@@ -61,7 +61,7 @@ spec:
       args:
         - -target={{ $component }}
         - -config.file=/etc/flamestore/config.yaml
-        - -runtime-config.file={{ join "," $runtimeFiles }}
+        - -runtime-config.file={{ join ", " $runtimeFiles }}
         - -server.http-listen-port={{ $s.service.port }}
         - -server.grpc-listen-port={{ $s.grpc.port }}
         {{- with include "flamestore.shutdownTimeout" . }}

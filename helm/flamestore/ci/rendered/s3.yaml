@@ -312,7 +312,7 @@ spec:
           args:
             - -target=all
             - -config.file=/etc/flamestore/config.yaml
-            - -runtime-config.file=/etc/pyroscope/overrides/overrides.yaml,/etc/pyroscope/overrides/tenants.yaml
+            - -runtime-config.file=/etc/pyroscope/overrides/overrides.yaml, /etc/pyroscope/overrides/tenants.yaml
             - -server.http-listen-port=4040
             - -server.grpc-listen-port=9095
             - -server.graceful-shutdown-timeout=75s
