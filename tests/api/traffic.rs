@@ -195,12 +195,7 @@ fn a_cause_is_only_listed_if_it_is_small_or_other_code_saves_more_or_it_may_be_t
     };
     for (service, later, size, reason) in [
         ("small", [7.0, 30.0, 1.0], "3.0 % more CPU per request", "the causes of this change add less than 5 %"),
-        (
-            "cheaper",
-            [12.0, 12.0, 1.0],
-            "8.0 % more CPU from this cause",
-            "the whole cost has fallen by 10 % at equal load",
-        ),
+        ("cheaper", [12.0, 12.0, 1.0], "8.0 % more CPU from this cause", "the whole cost has fallen by 10 %"),
         (
             "busier",
             [4.0, 30.0, 3.0],

@@ -85,7 +85,7 @@ func judgeDeployments(s *server, dir string, selected *regexp.Regexp, end time.T
 				}
 				s.checkAllAccepted()
 				report := s.findingsOf(query{service: service, start: end.Add(-time.Hour), end: end})
-				result := trialResult{isIncident: history.isSlower, byCheck: map[string]judgement{"findings": t.judge(report)}}
+				result := trialResult{isIncident: history.isSlower, byCheck: map[string]judgement{"findings": report.unlessAlerting(t.judge(report))}}
 				results = append(results, result)
 				s.bench.say("%s", tableRow(append([]string{service, "drawn"}, result.cells()...)...))
 			}

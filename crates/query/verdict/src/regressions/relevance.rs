@@ -5,7 +5,7 @@
 //!
 //! 1. they are not likely to be traffic;
 //! 2. they add at least `limits.min_regression_percent`, with the garbage collection that they cause;
-//! 3. the whole cost has grown by half of that limit, at equal load.
+//! 3. the whole cost has grown by half of that limit, as it was measured or at equal load.
 //!
 //! | causes | cost of an instance | its load | with the default of 5 % |
 //! |---|---|---|---|
@@ -86,15 +86,24 @@ fn why_notice(found: &Finding, all: &[Finding], min_change: f64) -> Option<Strin
     if causes.map(change_with_effects).sum::<f64>() < min_change {
         return Some(format!("the causes of this change add less than {} %", (min_change * 1000.0).round() / 10.0));
     }
-    let whole = found.measured?.at_equal_load.filter(|change| change.is_finite())?;
+    let whole = change_of_whole_cost(found)?;
     if whole >= MIN_MEASURED_PART * min_change {
         return None;
     }
     Some(if whole < 0.0 {
-        format!("the whole cost has fallen by {} at equal load", percent(-whole))
+        format!("the whole cost has fallen by {}", percent(-whole))
     } else {
-        format!("the whole cost has grown by only {} at equal load", percent(whole))
+        format!("the whole cost has grown by only {}", percent(whole))
     })
+}
+
+/// Returns the larger of two figures, because each can hide a regression. The measured one does at a lower load. The one at equal
+/// load covers the whole sides, so the start of a process in the baseline looks like a saving.
+fn change_of_whole_cost(found: &Finding) -> Option<f64> {
+    let measured = found.measured?;
+    let at_equal_load = measured.at_equal_load.filter(|change| change.is_finite())?;
+    let of_request = found.requests.as_ref().and_then(|requests| requests.cost_of_each);
+    Some(at_equal_load.max(of_request.unwrap_or(measured.change)))
 }
 
 /// A cause that was fixed adds nothing to one that lasts. A growth of all functions adds nothing to a single one, which would
@@ -120,6 +129,7 @@ mod tests {
     use flamestore_report::regressions::{RuntimeEffect, Waiting};
 
     use super::*;
+    use crate::regressions::requests::with_requests;
     use crate::traffic::Traffic;
     use crate::traffic::tests::{BASE, scaled, traffic};
 
@@ -186,11 +196,17 @@ mod tests {
 
     #[test]
     fn a_cheaper_version_has_no_regression_unless_its_load_has_fallen() {
-        assert_eq!(reason(cause(0.08, -0.1)).unwrap(), "the whole cost has fallen by 10 % at equal load");
-        assert_eq!(reason(cause(0.08, 0.02)).unwrap(), "the whole cost has grown by only 2.0 % at equal load");
+        assert_eq!(reason(cause(0.08, -0.1)).unwrap(), "the whole cost has fallen by 10 %");
+        assert_eq!(reason(cause(0.08, 0.02)).unwrap(), "the whole cost has grown by only 2.0 %");
         assert_eq!(reason(cause(0.06, 0.03)), None);
         let at_less_load = cause(0.08, 0.08).measured.map(|measured| measured.with_change(-0.1));
         assert_eq!(reason(Finding { measured: at_less_load, ..cause(0.08, 0.08) }), None);
+    }
+
+    #[test]
+    fn a_start_in_the_baseline_is_no_saving() {
+        let measured = cause(0.13, -0.38).measured.map(|measured| measured.with_change(0.53));
+        assert_eq!(reason(Finding { measured, ..cause(0.13, -0.38) }), None);
     }
 
     #[test]
@@ -198,7 +214,7 @@ mod tests {
         let before = scaled(3.0, 1.0, 1.0);
         let alerts_with = |after: Traffic| {
             let changes = Changes { traffic: Sides { before: &before, after: &after } };
-            alerts(&[with_counted_cost(cause(0.08, 0.08), changes)])
+            alerts(&[with_requests(with_counted_cost(cause(0.08, 0.08), changes), changes, None)])
         };
         assert_eq!(alerts_with(scaled(3.0, 1.0, 1.08)), 1);
         assert_eq!(alerts_with(scaled(3.0, 1.0, 0.9)), 0, "all other code is faster");
