@@ -232,7 +232,9 @@ fn read_whole(sample: &str) -> Findings {
 #[test]
 fn a_stored_finding_of_version_0_7_is_read_whole_and_keeps_its_alert() {
     let findings = read_whole(include_str!("../../../../../../../tests/golden/findings/1-with-requests.json"));
-    assert_eq!(findings.alerting(AlsoAlerting::default())[0].regression, findings.tracked[0].regression);
+    // The label `function` has no file.
+    let expected = Regression { file: None, ..findings.tracked[0].regression.clone() };
+    assert_eq!(findings.alerting(AlsoAlerting::default())[0].regression, expected);
 }
 
 #[test]
