@@ -44,8 +44,8 @@ fn regressions_fail_a_rollout_and_too_little_data_does_not_pass_it() {
 
     // The evaluation has not stored this finding.
     let accept = |args: &[&str]| run(&server, &[&["regressions", "accept", "--service", "app"], args].concat());
-    accept(&["--reason", &"a".repeat(501)]).failed(2, "at most 500 characters");
-    accept(&["--end", "yesterday"]).failed(2, "a future time");
+    accept(&["--reason", &"a".repeat(501)]).failed(3, "at most 500 characters");
+    accept(&["--end", "yesterday"]).failed(3, "a future time");
     let accepted = accept(&["--reason", "TLS, <b>", "--author", "alice", "--end", "2099-01-01"]);
     let terms = "\n  accepted by alice until 2099-01-01T00:00:00Z: TLS, <b>\n";
     assert!(accepted.text().contains(terms), "{accepted:?}");
