@@ -14,7 +14,7 @@ use crate::statistics::{Share, excess_variance};
 use crate::suspect::Suspect;
 
 /// A cause may be old work if its caller has lost code with this part of its change. So a new `encode` with 4 % is
-/// doubted if old functions with 1 % together are gone from the same caller.
+/// doubted if a `marshal` with 1 % is gone below the same caller, and does not count as renamed or inlined.
 const MIN_LOST: f64 = 0.25;
 /// The caller of a doubted cause must grow by this many standard deviations of sampling.
 const MIN_CALLER_SCORE: f64 = 2.0;

@@ -147,22 +147,22 @@ fn an_allocator_explains_more_collections_with_a_quarter_of_their_growth() {
     assert_eq!([is_named(3.0, 0.22), is_named(3.0, 0.28)], [false, true]);
 }
 
-/// Counts the findings about a new `encode` with 4 %, in a handler with 40 % that has lost two functions with some cost.
+/// Counts the findings about a new `encode` with 4 %, in a handler with 40 % whose `query` has lost a function with some cost.
 fn findings_of_encode(lost: f64, scatter: f64) -> usize {
-    let cart = |scatter| Stacks::scattered(0.6, scatter).with("my.cart;query", 0.4);
-    let old = |_| cart(0.0).with("my.cart;marshal", lost / 2.0).with("my.cart;quote", lost / 2.0);
+    let cart = |scatter| Stacks::scattered(0.6, scatter).with("my.cart;query;send", 0.4);
+    let old = |_| cart(0.0).with("my.cart;query;marshal", lost);
     deploy(old, |_| cart(scatter).with("my.cart;encode", 0.04)).findings().len()
 }
 
 #[test]
 fn a_new_function_may_be_old_work_if_its_caller_has_lost_a_quarter_of_that() {
     // The growth of the handler is within the scatter, so it does not confirm a doubted cause.
-    assert_eq!([0.005, 0.012].map(|lost| findings_of_encode(lost, 0.12)), [1, 0]);
+    assert_eq!([0.008, 0.012].map(|lost| findings_of_encode(lost, 0.12)), [1, 0]);
 }
 
 #[test]
-fn a_new_function_may_be_old_work_if_all_others_move_by_a_fifth() {
-    assert_eq!([0.14, 0.2].map(|scatter| findings_of_encode(0.0, scatter)), [1, 0]);
+fn a_new_function_may_be_old_work_if_all_others_move_by_a_sixth() {
+    assert_eq!([0.14, 0.16].map(|scatter| findings_of_encode(0.0, scatter)), [1, 0]);
 }
 
 #[test]
