@@ -189,14 +189,15 @@ async fn advice_and_endpoints_pass_between_processes() {
     assert_eq!((&*endpoints.unit, endpoints.compare_ms), ("cores", HOUR_MS));
 }
 
+/// One of them looks for a young change, and one for the versions of libraries.
 #[tokio::test]
-async fn an_analysis_of_a_day_makes_at_most_fourteen_reads() {
+async fn an_analysis_of_a_day_makes_at_most_sixteen_reads() {
     let request = RegressionRequest::everything(END_MS - 24 * HOUR_MS, END_MS);
     let (report, reads) =
         Store::start().await.run(ExamineRequest { request, subject: shop(), lists_deploys: true }).await;
     let [found] = &report.regressions[..] else { panic!("{report:?}") };
     assert_eq!((&*found.function, found.version.as_deref(), found.since_ms), ("encode", Some("2"), DEPLOY_MS));
-    assert!(reads <= 14 && report.deploys.len() == 1, "{reads} reads for {report:?}");
+    assert!(reads <= 16 && report.deploys.len() == 1, "{reads} reads for {report:?}");
 }
 
 #[tokio::test]

@@ -392,7 +392,7 @@ impl<'a> Evaluation<'a> {
             for ((key, _), outcome) in batch.iter().zip(outcomes) {
                 match (outcome, screens.get_mut(*key)) {
                     (ScreenOutcome::Advanced { state, is_suspect }, Some(screened)) => {
-                        screened.state = state;
+                        screened.state = *state;
                         screened.due = is_suspect.then_some(Due::Suspect).or(screened.due);
                     }
                     (ScreenOutcome::Failed(message), _) => _ = self.note::<()>(key, Err(Fault::unavailable(message))),

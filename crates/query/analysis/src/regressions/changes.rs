@@ -6,7 +6,7 @@ use flamestore_detect::{Finding, HistoryScope};
 use flamestore_model::{Fault, LabelQuery, LabelSet, LabelsWanted, TreeQuery};
 use flamestore_report::regressions::ObservedChange;
 use flamestore_tasks::blocking;
-use flamestore_verdict::regressions::changes::{Packages, listed, of_labels, sides_of};
+use flamestore_verdict::regressions::changes::{Packages, labels_to_read, listed, of_labels, sides_of};
 use flamestore_verdict::regressions::details::has_function;
 
 use super::history::StoredHistory;
@@ -25,13 +25,20 @@ impl StoredHistory<'_> {
     }
 
     async fn changed_labels(&self, found: &Finding, sides: &Sides<HistoryScope>) -> Result<Vec<ObservedChange>, Fault> {
-        let (before, after) = futures::try_join!(self.series_of(&sides.before), self.series_of(&sides.after))?;
         let versions = if found.version.is_some() { &self.session.limits.version_labels[..] } else { &[] };
+        let names = labels_to_read(&self.varying_labels, versions);
+        if names.is_empty() {
+            return Ok(Vec::new());
+        }
+        let (before, after) =
+            futures::try_join!(self.series_of(&sides.before, &names), self.series_of(&sides.after, &names))?;
         Ok(of_labels(Sides { before: &before[..], after: &after[..] }, versions))
     }
 
-    async fn series_of(&self, scope: &HistoryScope) -> Result<Vec<LabelSet>, Fault> {
-        self.session.labels(LabelQuery { select: self.whole(scope).select, wanted: LabelsWanted::All }).await
+    async fn series_of(&self, scope: &HistoryScope, names: &[String]) -> Result<Vec<LabelSet>, Fault> {
+        self.session
+            .labels(LabelQuery { select: self.whole(scope).select, wanted: LabelsWanted::Of(names.to_vec()) })
+            .await
     }
 
     /// The baseline is read only if a path has a version. It can lack the function, so it has all stacks of the place.

@@ -26,6 +26,7 @@ use flamestore_verdict::labels::{
     VersionLabel, group_name, has_endpoints, instance_label, keeps_garbage, labels_of, may_restart, misses_leaks,
     other_labels, processes_by_version, splits_processes, version_label, warm_up,
 };
+use flamestore_verdict::regressions::changes::varying_labels;
 use flamestore_verdict::regressions::deployments::mixes_deployments;
 use flamestore_verdict::regressions::digests::{Digests, Images, images_by_version};
 use flamestore_verdict::regressions::{subjects, workloads};
@@ -96,6 +97,8 @@ pub(super) struct StoredHistory<'a> {
     pub(super) mixes_workloads: bool,
     /// The labels that may confine a finding. The screen leaves this empty.
     pub(super) other_labels: Vec<String>,
+    /// The labels that can differ between the sides of a finding. The screen leaves this empty too.
+    pub(super) varying_labels: Vec<String>,
     /// The stored sampling period. The screen leaves this unset.
     period: Option<f64>,
     /// It is false only if the ids of processes show that.
@@ -132,6 +135,7 @@ impl Session {
         history.period = period;
         history.choose_labels(&series, known_label);
         history.misses_leaks = misses_leaks(&series);
+        history.varying_labels = varying_labels(&series);
         history.other_labels = other_labels(&series, &self.limits.version_labels);
         history.mixes_workloads = subject.workload.is_none() && workloads::names(&Vec::from_iter(&series)).len() > 1;
         Ok(history)
@@ -248,6 +252,7 @@ impl Session {
             keeps_garbage: false,
             mixes_workloads: false,
             other_labels: Vec::new(),
+            varying_labels: Vec::new(),
             further_part: None,
             reads_summaries: false,
             oldest_ms: 0,

@@ -55,7 +55,7 @@ impl ScreenState {
 #[derive(Debug, Serialize, Deserialize)]
 pub enum ScreenOutcome {
     Advanced {
-        state: ScreenState,
+        state: Box<ScreenState>,
         is_suspect: bool,
     },
     /// Some profiles could not be read.
@@ -163,7 +163,7 @@ impl Session {
         };
         let is_suspect = state.screen.advance(&history, history.measure(), until_ms).await?;
         state.version_label = history.version_label;
-        Ok(ScreenOutcome::Advanced { state, is_suspect })
+        Ok(ScreenOutcome::Advanced { state: Box::new(state), is_suspect })
     }
 
     async fn recent_history(

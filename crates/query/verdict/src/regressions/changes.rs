@@ -17,7 +17,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use flamestore_compare::Sides;
 use flamestore_detect::{Finding, HistoryScope};
 use flamestore_flamegraph::CodePath;
-use flamestore_model::labels::names::SPAN_NAME;
+use flamestore_model::labels::names::{SERVICE_NAME, SPAN_NAME};
 use flamestore_model::senders::{PROCESS_LABELS, THREAD_LABELS};
 use flamestore_model::time::HOUR_MS;
 use flamestore_model::{LabelSet, value_of};
@@ -47,6 +47,26 @@ pub fn sides_of(found: &Finding) -> Option<Sides<HistoryScope>> {
     let version = Some(found.previous_version.clone()?);
     let before = HistoryScope { from_ms: found.since_ms - HOUR_MS, until_ms: found.since_ms, version, instance: None };
     Some(Sides { before, after: found.scopes.after.clone() })
+}
+
+/// Returns the labels that differ between the series of a whole history. Only these can have changed.
+pub fn varying_labels(series: &[LabelSet]) -> Vec<String> {
+    let names = BTreeSet::from_iter(series.iter().flatten().map(|label| &*label.name));
+    let varying = names.into_iter().filter(|name| only_value(series, name).is_none());
+    varying.map(str::to_owned).collect()
+}
+
+/// Returns those of the [`varying_labels`] whose change a finding would list, and the labels that help to name them. It is
+/// empty if no label needs to be read.
+pub fn labels_to_read(varying: &[String], versions: &[String]) -> Vec<String> {
+    let mut names = Vec::from_iter(varying.iter().filter(|name| kind_of_label(name, versions).is_some()).cloned());
+    if !names.is_empty() {
+        // The name of the service keeps a series that has none of the other labels.
+        names.extend(RUNTIME_NAME_LABELS.into_iter().chain([SERVICE_NAME]).map(str::to_owned));
+        names.sort();
+        names.dedup();
+    }
+    names
 }
 
 /// Returns the changes of the labels. Those in `versions` would only repeat the version of the finding.
@@ -193,6 +213,17 @@ mod tests {
         let changes = of_labels(Sides { before: &before[..], after: &after[..] }, &["version".to_owned()]);
         assert_eq!(words(changes), ["Runtime go 1.22.1>1.23.0", "Label cache >off", "Revision service_git_ref 1>2"]);
         assert_eq!(of_labels(Sides { before: &[][..], after: &after[..] }, &[]), []);
+    }
+
+    #[test]
+    fn labels_are_read_only_if_one_that_tells_something_varies() {
+        let to_read = |cache| {
+            let old = set(&[("cache", "on"), ("pod", "a"), ("version", "1")]);
+            let new = set(&[("cache", cache), ("pod", "b"), ("version", "2")]);
+            labels_to_read(&varying_labels(&[old, new]), &["version".to_owned()])
+        };
+        assert_eq!(to_read("on"), [""; 0]);
+        assert_eq!(to_read("off"), ["cache", "process.runtime.name", "process_runtime_name", "service_name"]);
     }
 
     #[test]
