@@ -73,8 +73,9 @@ impl Agent {
     }
 }
 
+/// The value is before the key, as in the recording.
 fn attribute(key: &str, value: &str) -> Vec<u8> {
-    [field(1, key.as_bytes()), field(2, &field(1, value.as_bytes()))].concat()
+    [field(2, &field(1, value.as_bytes())), field(1, key.as_bytes())].concat()
 }
 
 /// Changes the fields with the number 1. That is the path from an export to its resources and on to their attributes.
