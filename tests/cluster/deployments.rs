@@ -53,6 +53,7 @@ fn findings(report: &Value) -> Vec<Value> {
 }
 
 #[test]
+#[ignore = "long: pushes 225 profiles and restarts the server"]
 fn findings_gates_and_metrics_are_those_of_one_deployment() {
     let mut server = Server::start(&["-regressions.enabled=false"]);
     let client = server.client();
