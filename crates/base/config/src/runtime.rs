@@ -98,7 +98,11 @@ impl RuntimeSettings {
 
     /// A key without a value is an error: a file that is being written must not give all namespaces to the fallback tenant.
     fn add_discovery(&mut self, section: &Node, file: &str) -> Result<(), Fault> {
-        for (key, node) in entries(&section.content, file)? {
+        let keys = entries(&section.content, file)?;
+        if keys.is_empty() {
+            return Err(Fault::invalid(format!("{file}:{}: discovery.tenants is missing", section.line)));
+        }
+        for (key, node) in keys {
             if key != "tenants" {
                 return Err(unknown_key(&format!("discovery.{key}"), node, file));
             }
@@ -189,7 +193,7 @@ mod tests {
         assert!(RuntimeFiles::new(overrides.clone(), false).apply(&valid).is_err());
         let mut files = RuntimeFiles::new(overrides.clone(), true);
         files.apply(&valid).unwrap();
-        for wrong in ["tenants: ['*-eu b']", "tenants: {shop: b}", "tenants: ", "tenant: b"] {
+        for wrong in ["tenants: ['*-eu b']", "tenants: {shop: b}", "tenants: ", "tenant: b", ""] {
             let fault = files.apply(&texts(&format!("discovery: {{{wrong}}}"))).unwrap_err();
             assert!(fault.message.contains("file:1: ") && fault.message.contains("discovery.tenants"), "{fault}");
             assert_eq!(tenant().as_deref(), Some("a"));
