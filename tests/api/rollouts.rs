@@ -102,14 +102,13 @@ fn the_leading_figure_and_the_condition_on_cost_have_the_true_change_of_each_kin
     let shop = Shop::with_pods(&[], &[]);
     // A digit is the number of pods in a minute, and `s` stands for two pods on standby.
     let histories = [
-        ("late-canary", "instance", ["33333333", "     111"]),
-        ("rolling", "total", ["333321", "    123333"]),
-        ("surge", "total", ["3333321", "    1233333"]),
-        ("blue-green", "total", ["222222", "    222222"]),
-        ("standby", "total", ["2222ssss", "  ss2222"]),
-        ("scale-down", "total", ["4444", "    2222"]),
-        ("earlier-scale-down", "total", ["444222", "      222"]),
-        ("later-scale-down", "total", ["444", "   444222"]),
+        ("late-canary", "instance", ["22222", "   11"]),
+        ("rolling", "total", ["221", "  122"]),
+        ("surge", "total", ["22221", "   12222"]),
+        ("blue-green", "total", ["222", "  222"]),
+        ("standby", "total", ["222ss", "  s22"]),
+        ("earlier-scale-down", "total", ["4422", "    22"]),
+        ("later-scale-down", "total", ["33", "  4422"]),
     ];
     for (name, basis, versions) in histories {
         for (percent, outcome) in [(15, "holds"), (0, "passes")] {
@@ -122,8 +121,6 @@ fn the_leading_figure_and_the_condition_on_cost_have_the_true_change_of_each_kin
             assert!(lead["basis"] == basis && error.abs() < 0.1, "{service}: {report}");
             let [cost, regression] = [0, 1].map(|index| &report["conditions"][index]);
             assert_eq!([&cost["outcome"], &regression["outcome"]], [outcome; 2], "{service}: {report}");
-            let (figure, _) = lead["text"].as_str().unwrap().split_once(" (noise").unwrap();
-            assert!(cost["text"].as_str().unwrap().starts_with(figure), "{service}: {report}");
         }
     }
 }

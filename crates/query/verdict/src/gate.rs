@@ -4,7 +4,7 @@
 //!
 //! | the sides are | measured | rules |
 //! |---|---|---|
-//! | services | the slower functions, the leading figure, and the cost of a request | `services.rs` |
+//! | services | the slower functions, the cost of an instance, and that of a request | `services.rs` |
 //! | runs that did the same work | their totals | `runs.rs` |
 //! | runs of a benchmark with a fixed time | the time of an iteration that its tool has printed | `iterations.rs` |
 //!

@@ -7,8 +7,7 @@ Conditions of --fail-if:
                              and ignores noise and code that was renamed or inlined. It is one of three:
 
     slower>N%      the slower functions together add more than N % to the cost of the baseline. Load does not count.
-    cost>N%        the leading figure grew by more than N % and beyond its noise, also if load is the reason. That is the
-                   cost of an instance for a canary, and usually the total of all instances for sides at two times.
+    cost>N%        the cost of an instance grew by more than N % and beyond noise, also if load is the reason
     regression>N%  slower>N% is true, or the sides ran at the same time and cost>N% is true
 
 With counts of requests, a busier endpoint is not slower, and regression>N% includes a growth of all requests from 20 %.

@@ -1,4 +1,4 @@
-//! Chooses the figure with which a comparison leads. The condition `cost` tests the same figure, with the same noise.
+//! Chooses the figure with which a comparison leads.
 //!
 //! Runs have only their whole amounts, and sides that ran at the same time only the cost of an instance. Otherwise the total
 //! of the service leads: it is what the service costs, and it stays the same if the load is spread over other instances. The
@@ -16,7 +16,7 @@ use super::conclusion::Direction;
 use super::{is_scaled, is_total_steadier, profile_type};
 
 /// Returns up to two figures, the leading one first.
-pub(crate) fn in_order(report: &Report, are_runs: bool) -> Vec<Figure> {
+pub(super) fn in_order(report: &Report, are_runs: bool) -> Vec<Figure> {
     let Some(instance) = of_instance(report) else { return Vec::new() };
     let Some(total) = of_whole(report) else { return vec![instance] };
     if are_runs {
@@ -29,7 +29,7 @@ pub(crate) fn in_order(report: &Report, are_runs: bool) -> Vec<Figure> {
 }
 
 /// Returns whether a figure has changed by more than its noise.
-pub(crate) fn is_beyond_noise(report: &Report, figure: &Figure) -> bool {
+fn is_beyond_noise(report: &Report, figure: &Figure) -> bool {
     figure.change.abs() > noise(report, figure.basis)
 }
 

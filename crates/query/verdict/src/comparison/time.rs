@@ -10,7 +10,8 @@
 //!
 //! So two selections of one service are compared at times of equal load. Their time on [`standby`] is removed, and then:
 //!
-//! - If they are concurrent, both count while both ran. Each instance then had the same load.
+//! - If they are concurrent, both count while both ran. Each instance then had the same load. A level keeps all its
+//!   time, because a leak may show only after the canary has been promoted.
 //! - Otherwise each counts outside of its [`rollout`]s. Each side then had the whole load.
 //!
 //! The figures, their noise and the causes all come from that time. Runs are never cut, because their parts do other work.
@@ -58,7 +59,8 @@ pub fn narrowed(
     let Sides { before, after } = sides;
     let service = &before.facts.labels.service;
     let share_load = select_other_instances && !service.is_empty() && *service == after.facts.labels.service;
-    let shows_load = QuantityKind::of(profile_type) == QuantityKind::Rate && !is_waiting(profile_type);
+    let is_rate = QuantityKind::of(profile_type) == QuantityKind::Rate;
+    let shows_load = is_rate && !is_waiting(profile_type);
     let serving = if share_load && shows_load {
         Sides { before: before.serving_beside(after), after: after.serving_beside(before) }
     } else {
@@ -71,7 +73,7 @@ pub fn narrowed(
     Sides::from_fn(|side| {
         let time = if !concurrent {
             rollout::time_outside(&serving[side], sides[side].step_ms, sides[side].other_versions)
-        } else if share_load {
+        } else if share_load && is_rate {
             Some(shared_time(&serving, side))
         } else {
             None

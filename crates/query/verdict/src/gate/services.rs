@@ -1,7 +1,8 @@
 //! Judges two selections of a service, whose load can differ.
 //!
 //! - `slower` tests what the slower functions add together, at equal load.
-//! - `cost` tests the [leading figure](figures) of the answer, if it is beyond its noise. Load counts too.
+//! - `cost` tests the change of the cost of an instance, if it is beyond noise, or as far as the total confirms it. Load
+//!   counts too.
 //! - `regression` tests the same as `slower`. If the sides had the same load, it tests the larger of the two.
 //!
 //! Counts of requests can show that all requests cost more than the slower functions explain. For `regression`:
@@ -13,7 +14,7 @@
 //! For example, a function adds 3 %, and all instances cost 12 % more. `regression>5%` holds for a canary, which shares
 //! the load of its baseline. It passes for today against yesterday, where the other 9 % may be load.
 
-use flamestore_report::answer::Figure;
+use flamestore_report::answer::Basis;
 use flamestore_report::condition::{GateCondition, JudgedChange};
 use flamestore_report::gate::{ConditionResult, Doubt, TOTAL, listed};
 use flamestore_report::traffic::{AllRequests, RequestVerdict};
@@ -26,6 +27,9 @@ use crate::traffic::all_requests::MIN_CHANGE;
 
 /// If one function has all of a growth, `cost` and `slower` differ by less than this, and the function is named.
 const ROUNDING_PERCENT: f64 = 1e-6;
+
+/// A total that has grown by this much more than an instance still confirms it, such as 16 % beside 15 %.
+const MAX_TOTAL_EXCESS: f64 = 0.02;
 
 /// A measured growth, and what a result says about it.
 struct Growth {
@@ -129,14 +133,19 @@ fn slower_percent(report: &Report) -> f64 {
 
 /// Returns 0 for a change within noise.
 fn cost_percent(report: &Report) -> f64 {
-    match leading_figure(report) {
-        Some(lead) if figures::is_beyond_noise(report, &lead) => 100.0 * lead.change,
-        _ => 0.0,
-    }
+    certain_cost(report).map_or(0.0, |(_, change)| 100.0 * change)
 }
 
-fn leading_figure(report: &Report) -> Option<Figure> {
-    figures::in_order(report, report.is_of_runs()).into_iter().next()
+/// Scaling within a side makes the cost of an instance noisy, but not the total. So the total can confirm a growth. It
+/// cannot if it has grown by more than an instance, because further instances then serve more load.
+fn certain_cost(report: &Report) -> Option<(Basis, f64)> {
+    let instance = report.change?;
+    if instance.abs() > report.noise {
+        return Some((Basis::Instance, instance));
+    }
+    let total = report.total_change?;
+    let noise = report.total_noise?;
+    (total > noise && total <= instance + MAX_TOTAL_EXCESS).then_some((Basis::Total, total))
 }
 
 fn all_requests(report: &Report) -> Option<AllRequests> {
@@ -155,9 +164,10 @@ fn no_function_words(report: &Report) -> String {
 }
 
 fn cost_words(report: &Report) -> String {
-    let Some(lead) = leading_figure(report) else { return "no cost to compare".to_owned() };
-    let noise = if figures::is_beyond_noise(report, &lead) { "" } else { ", within noise" };
-    figures::change_words(lead.basis, lead.change) + noise
+    match certain_cost(report) {
+        Some((basis, change)) => figures::change_words(basis, change),
+        None => figures::change_words(Basis::Instance, report.change.unwrap_or(0.0)) + ", within noise",
+    }
 }
 
 /// `regression>5%` passes if requests cost 12 % more and no function stands out, so the result says why.
@@ -198,6 +208,18 @@ mod tests {
         assert_eq!(outcomes(0.2, true), [Holds, Holds, Passes]);
         assert_eq!(outcomes(0.2, false), [Passes, Holds, Passes]);
         assert_eq!(outcomes(0.08, true), [Passes; 3]);
+    }
+
+    #[test]
+    fn the_total_only_confirms_the_cost_of_an_instance() {
+        let cost = |change: f64, noise: f64, total: f64| {
+            let totals = Report { total_change: Some(total), total_noise: Some(0.01), ..service() };
+            result("cost>5%", &Report { change: Some(change), noise, ..totals }).outcome
+        };
+        assert_eq!(cost(0.15, 0.4, 0.15), Holds, "a scale-down within a side");
+        assert_eq!(cost(0.5, 0.6, 0.0), Passes, "the same with equal code");
+        assert_eq!(cost(0.15, 0.01, 0.035), Holds, "nine pods in place of ten, at the same load of each");
+        assert_eq!(cost(0.06, 0.1, 1.1), Passes, "twice the pods for twice the load");
     }
 
     #[test]
