@@ -213,7 +213,7 @@ discovery:
   # With multi-tenancy, the tenants of namespaces, also for ebpf, requests and other clusters: {shop: team-a, "pay-*": payments}
   # (docs/operations/teams.md). A change needs no restart.
   tenants: {}
-  # With multi-tenancy, the tenant of all other namespaces.
+  # With multi-tenancy, the tenant of all other namespaces. Only for a release with a server.
   tenant: anonymous
   interval: 15s
   # Any of cpu, memory, goroutine, block, mutex and fgprof. Default: all, but no cpu in the namespaces that ebpf profiles.
@@ -225,15 +225,14 @@ discovery:
 requests:
   # Its URL, such as http://prometheus-operated.monitoring:9090. Empty: off.
   from: ""
-  # The requests a second. The default is for the span metrics of the OpenTelemetry Collector. With the label `endpoint`, they were
-  # scraped by the Prometheus operator, and `namespace` is that of the Collector.
+  # The requests a second. The default is for the span metrics of the OpenTelemetry Collector. It drops their label `namespace`,
+  # which a scrape sets to that of the Collector.
   query: >-
-    sum by (service_name, span_name, namespace, cluster, environment) (label_replace(label_replace(label_replace(
-    rate(traces_span_metrics_calls_total{span_kind="SPAN_KIND_SERVER"}[3m:1m]),
-    "namespace", "", "endpoint", ".+"),
+    sum by (service_name, span_name, namespace, cluster, environment) (label_replace(label_replace(
+    sum without (namespace) (rate(traces_span_metrics_calls_total{span_kind="SPAN_KIND_SERVER"}[3m:1m])),
     "namespace", "$1", "exported_namespace", "(.+)"),
     "namespace", "$1", "k8s_namespace_name", "(.+)"))
-  # With multi-tenancy, the tenant of all counts. Default: that of their namespace, or else discovery.tenant.
+  # With multi-tenancy, a tenant other than discovery.tenant gets all counts. If this is empty or the same, they follow discovery.tenants.
   tenant: ""
 
 # Runs OpenTelemetry's eBPF profiler on each node, as root in the process namespace of the host (docs/operations/kubernetes.md).
@@ -245,7 +244,8 @@ ebpf:
     tag: 0.159.0
     pullPolicy: IfNotPresent
   imagePullSecrets: []
-  # With multi-tenancy, the tenant of all profiles. Default: that of their namespace, or else discovery.tenant of the server.
+  # With multi-tenancy, a tenant other than the server's discovery.tenant gets all profiles. If this is empty or the same, they follow
+  # the server's discovery.tenants.
   tenant: ""
   # Stores only the profiles of these namespaces: [shop, "pay-*"]. The others are still taken and sent. Default: all processes.
   namespaces: []
@@ -342,7 +342,8 @@ httpRoute:
 
 # Restricts the ports for gRPC and gossip to the pods of this release.
 networkPolicy:
-  enabled: true
+  # `auto` is true if the release has a server. The profiler gets no policy.
+  enabled: auto
   # Peers with access to the public port, in the syntax of `from` in a NetworkPolicy. Default: all.
   from: []
   # Opens the port of Istio's ambient mesh. Set it if the namespace has the mesh's label; the chart notices the label in extraLabels.
@@ -380,7 +381,7 @@ dataSource:
   uid: flamestore
   # With multi-tenancy, the tenant that it queries. Default: discovery.tenant.
   tenant: ""
-  # Creates a data source for each of these tenants instead, such as "Flamestore team-a".
+  # Adds a data source for each of these tenants, such as "Flamestore team-a".
   tenants: []
   # Seconds that Grafana waits for an answer, at least 3. Queries end 2 seconds earlier, or at querier.timeout. Default: Grafana's 30.
   timeout: 0

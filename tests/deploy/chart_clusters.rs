@@ -1,5 +1,9 @@
 //! Tests the values for several clusters and teams, and the rendering of Argo CD.
 
+use std::fs;
+use std::process::Command;
+
+use flamestore_tests::tools;
 use serde_json::{Value, json};
 
 use super::values::Rendered;
@@ -36,6 +40,7 @@ fn a_release_without_a_server_has_only_the_profiler() {
     assert_eq!(pod["volumes"][2]["secret"]["secretName"], "ca");
     let collector = file(&rendered, "flamestore-ebpf", "config.yaml");
     assert_eq!(collector["exporters"]["otlp_http"]["endpoint"], "https://profiles.example.org");
+    assert_eq!(collector["exporters"]["otlp_http"]["headers"].get("X-Scope-OrgID"), None);
     assert_eq!(collector["service"]["pipelines"]["profiles"]["processors"][0], "transform/reset");
     let statements = collector["processors"]["transform"]["profile_statements"].as_array().unwrap();
     assert_eq!(statements[statements.len() - 2], r#"set(resource.attributes["team"], "a\"$${env:B}")"#);
@@ -52,6 +57,10 @@ fn wrong_values_for_clusters_fail_with_their_key() {
         (AGENT, r#"server.url="profiles.example.org""#, "url"),
         (AGENT, "discovery.enabled=true", "discovery.enabled needs a server"),
         (AGENT, "ingress.enabled=true", "ingress.enabled needs a server"),
+        (AGENT, r#"discovery.tenant="platform""#, "discovery.tenant needs a server"),
+        (AGENT, r#"requests.tenant="a""#, "requests.tenant needs a server"),
+        (AGENT, "networkPolicy.enabled=true", "networkPolicy.enabled needs a server"),
+        (AGENT, "pyroscope.structuredConfig.multitenancy_enabled=true", "pyroscope.structuredConfig needs a server"),
         (AGENT, "ebpf.enabled=false", "without ebpf.enabled"),
         (AGENT, r#"labels.namespace="a""#, "labels cannot have namespace"),
         (AGENT, r#"ebpf.podLabels=["k8s.namespace.name"]"#, "ebpf.podLabels cannot have k8s.namespace.name"),
@@ -59,7 +68,8 @@ fn wrong_values_for_clusters_fail_with_their_key() {
         (CENTRE, r#"labels.__name__="a""#, "labels cannot have __name__"),
         (CENTRE, r#"discovery.tenants={"p*y":"a"}"#, "discovery.tenants cannot have p*y"),
         (CENTRE, r#"server.url="https://a""#, "server.url has no effect"),
-        (CENTRE, r#"auth.tenants=["team-a"]"#, "a tenant of dataSource.tenants is payments"),
+        (CENTRE, r#"auth.tenants=["team-a","payments"]"#, "dataSource.tenant is platform"),
+        (CENTRE, r#"auth.tenants=["platform","team-a"]"#, "a tenant of dataSource.tenants is payments"),
     ] {
         let error = render(heading, &[change], &[]).unwrap_err();
         assert!(error.contains(words), "{change}: {error}");
@@ -72,17 +82,54 @@ fn each_listed_tenant_has_a_data_source_with_a_valid_uid() {
     if !has("helm") {
         return;
     }
-    let rendered = render(CENTRE, &[r#"dataSource.tenants=["platform","a-b","a.b"]"#], &[]).unwrap();
-    let sources = file(&rendered, "flamestore-datasource", "default-flamestore.yaml")["datasources"].clone();
-    let row = |it: &Value| json!([it["name"], it["uid"], it["secureJsonData"]["httpHeaderValue1"]]);
-    assert_eq!(
-        Value::from_iter(sources.as_array().unwrap().iter().map(row)),
-        json!([
-            ["Flamestore", "flamestore", "platform"],
-            ["Flamestore a-b", "flamestore-a-b", "a-b"],
-            ["Flamestore a.b", "flamestore-a-b-895405c3", "a.b"],
-        ])
-    );
+    for change in [r#"dataSource.tenants=["a-b","a.b"]"#, r#"dataSource.tenants=["a-b","platform","a.b"]"#] {
+        let rendered = render(CENTRE, &[change], &[]).unwrap();
+        let sources = file(&rendered, "flamestore-datasource", "default-flamestore.yaml")["datasources"].clone();
+        let row = |it: &Value| json!([it["name"], it["uid"], it["secureJsonData"]["httpHeaderValue1"]]);
+        assert_eq!(
+            Value::from_iter(sources.as_array().unwrap().iter().map(row)),
+            json!([
+                ["Flamestore", "flamestore", "platform"],
+                ["Flamestore a-b", "flamestore-a-b", "a-b"],
+                ["Flamestore a.b", "flamestore-a-b-895405c3", "a.b"],
+            ])
+        );
+    }
+}
+
+#[test]
+#[ignore = "needs Helm and promtool"]
+fn counts_never_get_the_namespace_of_the_collector() {
+    if !has("helm") || !tools::have("promtool", "promtool", &["--version"]) {
+        return;
+    }
+    let rendered = render(CENTRE, &[r#"requests.from="http://prometheus:9090""#], &[]).unwrap();
+    let config = file(&rendered, "flamestore-config", "config.yaml");
+    let query = &config["pyroscope"]["scrape_profiles"][0]["targets"][0]["query"];
+    // Each series has one request a second.
+    let series = [
+        r#"service_name="annotated",namespace="otel""#,
+        r#"service_name="operator",namespace="otel",endpoint="metrics""#,
+        r#"service_name="exported",namespace="otel",exported_namespace="shop""#,
+        r#"service_name="dimension",namespace="otel",exported_namespace="other",k8s_namespace_name="pay""#,
+        r#"service_name="twice",namespace="otel-1""#,
+        r#"service_name="twice",namespace="otel-2""#,
+    ]
+    .map(|labels| format!(r#"traces_span_metrics_calls_total{{span_kind="SPAN_KIND_SERVER",{labels}}}"#))
+    .map(|series| json!({"series": series, "values": "0+60x10"}));
+    let expected = json!([
+        {"labels": r#"{service_name="annotated"}"#, "value": 1},
+        {"labels": r#"{service_name="operator"}"#, "value": 1},
+        {"labels": r#"{service_name="exported",namespace="shop"}"#, "value": 1},
+        {"labels": r#"{service_name="dimension",namespace="pay"}"#, "value": 1},
+        {"labels": r#"{service_name="twice"}"#, "value": 2},
+    ]);
+    let check = json!({"expr": query, "eval_time": "10m", "exp_samples": expected});
+    let tests = json!({"tests": [{"interval": "1m", "input_series": series, "promql_expr_test": [check]}]});
+    let input = tempfile::NamedTempFile::new().unwrap();
+    fs::write(&input, tests.to_string()).unwrap();
+    let output = Command::new("promtool").args(["test", "rules"]).arg(input.path()).output().expect("promtool runs");
+    assert!(output.status.success(), "{output:?}");
 }
 
 #[test]

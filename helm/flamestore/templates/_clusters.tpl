@@ -3,10 +3,14 @@
 {{- if not .Values.server.url }}
 {{- fail "server.enabled is false, so set server.url to the address of the Flamestore that gets the profiles" }}
 {{- end }}
-{{- range $key := list "discovery.enabled" "discovery.tenants" "discovery.namespaces" "ingress.enabled" "httpRoute.enabled" "requests.from"
-    "dataSource.enabled" "dashboards.enabled" "serviceMonitor.enabled" "prometheusRule.enabled" "tls.enabled" }}
+{{- $defaults := .Files.Get "files/defaults.yaml" | fromYaml }}
+{{- range $key := list "discovery.enabled" "discovery.tenant" "discovery.tenants" "discovery.namespaces" "requests.from" "requests.tenant"
+    "ingress.enabled" "httpRoute.enabled" "networkPolicy.enabled" "networkPolicy.from" "tls.enabled"
+    "dataSource.enabled" "dataSource.tenant" "dataSource.tenants" "dashboards.enabled" "serviceMonitor.enabled" "prometheusRule.enabled"
+    "pyroscope.structuredConfig" "pyroscope.config" "pyroscope.tenantOverrides" "pyroscope.extraArgs" }}
 {{- $path := splitList "." $key }}
-{{- if index $.Values (first $path) (last $path) }}
+{{- $value := index $.Values (first $path) (last $path) }}
+{{- if and $value (not (deepEqual $value (index $defaults (first $path) (last $path)))) }}
 {{- fail (printf "%s needs a server, but server.enabled is false: set it in the release that gets the profiles" $key) }}
 {{- end }}
 {{- end }}

@@ -6,21 +6,20 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 
 {{/*
 The server that gets the profiles: its `url`, the Secrets with the `token` and the `ca`, the `tenant`, and whether it maps namespaces to
-tenants. Another server chooses the tenant itself unless the values name one.
+tenants. Another server chooses the tenant itself unless ebpf.tenant names one.
 */}}
 {{- define "flamestore.ebpfServer" -}}
-{{- $tenant := default .Values.discovery.tenant .Values.ebpf.tenant }}
 {{- if .Values.server.enabled }}
 url: {{ include "flamestore.url" (dict "root" . "role" "distributor") }}
 token: {{ ternary (include "flamestore.tokensSecret" .) "" .Values.auth.enabled | quote }}
 ca: {{ ternary (include "flamestore.tlsSecret" .) "" (eq (include "flamestore.scheme" .) "https") | quote }}
-tenant: {{ quote $tenant }}
+tenant: {{ default .Values.discovery.tenant .Values.ebpf.tenant | quote }}
 byNamespace: {{ eq (include "flamestore.hasTenants" .) "true" }}
 {{- else }}
 url: {{ trimSuffix "/" .Values.server.url | quote }}
 token: {{ quote .Values.server.existingSecret }}
 ca: {{ quote .Values.server.caSecret }}
-tenant: {{ ternary .Values.ebpf.tenant $tenant (eq $tenant "anonymous") | quote }}
+tenant: {{ quote .Values.ebpf.tenant }}
 byNamespace: true
 {{- end }}
 {{- end }}

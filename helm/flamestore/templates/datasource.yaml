@@ -7,10 +7,8 @@
 {{- end }}
 {{- /* The data source of this tenant has the plain name and uid, so that a new list breaks no dashboard. */}}
 {{- $main := default .Values.discovery.tenant $s.tenant }}
-{{- $tenants := $s.tenants }}
-{{- if or $s.tenant (not $tenants) }}{{ $tenants = prepend $tenants $main | uniq }}{{ end }}
 {{- $sources := list }}
-{{- range $tenant := $tenants }}
+{{- range $tenant := prepend $s.tenants $main | uniq }}
 {{- $value := ternary "a tenant of dataSource.tenants" "dataSource.tenant" (has $tenant $s.tenants) }}
 {{- include "flamestore.checkTenant" (dict "root" $ "credential" "grafana" "value" $value "tenant" $tenant) }}
 {{- $source := include "flamestore.dataSource" (dict "root" $ "tenant" $tenant "hasToken" $hasToken) | fromYaml }}
