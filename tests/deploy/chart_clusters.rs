@@ -48,6 +48,19 @@ fn a_release_without_a_server_has_only_the_profiler() {
 
 #[test]
 #[ignore = "needs Helm"]
+fn names_that_look_like_numbers_stay_text() {
+    if !has("helm") {
+        return;
+    }
+    let rendered = render(AGENT, &[r#"server.existingSecret="456""#], &["--namespace", "123"]).unwrap();
+    let profiler = rendered.all("DaemonSet")[0];
+    assert_eq!(profiler["metadata"]["namespace"], "123");
+    let token = &profiler["spec"]["template"]["spec"]["containers"][0]["env"][1]["valueFrom"]["secretKeyRef"];
+    assert_eq!(token["name"], "456");
+}
+
+#[test]
+#[ignore = "needs Helm"]
 fn wrong_values_for_clusters_fail_with_their_key() {
     if !has("helm") {
         return;
@@ -55,6 +68,13 @@ fn wrong_values_for_clusters_fail_with_their_key() {
     for (heading, change, words) in [
         (AGENT, r#"server.url="""#, "set server.url"),
         (AGENT, r#"server.url="profiles.example.org""#, "url"),
+        (AGENT, r#"server.url="https://a:port""#, "url"),
+        (AGENT, r#"server={"enabled":false,"url":"http://a","caSecret":"ca"}"#, "server.caSecret has no effect"),
+        (AGENT, r#"ebpf.tenant="a|b""#, "tenant"),
+        (AGENT, r#"auth.tenants=["a"]"#, "auth.tenants needs a server"),
+        (AGENT, r#"labels={"a.b":"1","a_b":"2"}"#, "labels has two names that become a_b"),
+        (AGENT, r#"labels.true="a""#, "labels cannot have true"),
+        (CENTRE, r#"discovery.tenants.false="a""#, "discovery.tenants cannot have false"),
         (AGENT, "discovery.enabled=true", "discovery.enabled needs a server"),
         (AGENT, "ingress.enabled=true", "ingress.enabled needs a server"),
         (AGENT, r#"discovery.tenant="platform""#, "discovery.tenant needs a server"),

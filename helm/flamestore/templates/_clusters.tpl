@@ -3,9 +3,13 @@
 {{- if not .Values.server.url }}
 {{- fail "server.enabled is false, so set server.url to the address of the Flamestore that gets the profiles" }}
 {{- end }}
+{{- if and .Values.server.caSecret (hasPrefix "http://" .Values.server.url) }}
+{{- fail "server.caSecret has no effect unless server.url starts with https://" }}
+{{- end }}
 {{- $defaults := .Files.Get "files/defaults.yaml" | fromYaml }}
 {{- range $key := list "discovery.enabled" "discovery.tenant" "discovery.tenants" "discovery.namespaces" "requests.from" "requests.tenant"
-    "ingress.enabled" "httpRoute.enabled" "networkPolicy.enabled" "networkPolicy.from" "tls.enabled"
+    "ingress.enabled" "httpRoute.enabled" "networkPolicy.enabled" "networkPolicy.from"
+    "tls.enabled" "tls.existingSecret" "auth.tenants" "auth.credentials" "auth.issuers"
     "dataSource.enabled" "dataSource.tenant" "dataSource.tenants" "dashboards.enabled" "serviceMonitor.enabled" "prometheusRule.enabled"
     "pyroscope.structuredConfig" "pyroscope.config" "pyroscope.tenantOverrides" "pyroscope.extraArgs" }}
 {{- $path := splitList "." $key }}
@@ -28,9 +32,17 @@
 {{- if get $.Values.server . }}{{ fail (printf "server.%s has no effect unless server.enabled is false" .) }}{{ end }}
 {{- end }}
 {{- range $namespace, $_ := .Values.discovery.tenants }}
+{{- include "flamestore.checkKey" (dict "value" "discovery.tenants" "key" $namespace) }}
 {{- if not (regexMatch `^([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?|([a-z0-9][a-z0-9-]{0,61})?\*)$` $namespace) }}
 {{- fail (printf "discovery.tenants cannot have %s: write the name of a namespace, or its start with * at the end" $namespace) }}
 {{- end }}
+{{- end }}
+{{- end }}
+
+{{/* Rejects a key that Helm has read as a boolean. Call with (dict "value" "labels" "key" $key). */}}
+{{- define "flamestore.checkKey" -}}
+{{- if has .key (list "true" "false") }}
+{{- fail (printf "%s cannot have %s: put quotes around a name such as no, on or y, which Helm reads as a boolean" .value .key) }}
 {{- end }}
 {{- end }}
 
@@ -58,7 +70,10 @@
 {{- fail (printf "labels cannot have %s: a name has letters, digits, `_` and dots, and starts with no digit" $name) }}
 {{- end }}
 {{- include "flamestore.checkLabel" (dict "value" "labels" "name" $name) }}
-{{- $_ := set $labels (include "flamestore.labelName" $name) (include "flamestore.text" $value) }}
+{{- include "flamestore.checkKey" (dict "value" "labels" "key" $name) }}
+{{- $stored := include "flamestore.labelName" $name }}
+{{- if hasKey $labels $stored }}{{ fail (printf "labels has two names that become %s" $stored) }}{{ end }}
+{{- $_ := set $labels $stored (include "flamestore.text" $value) }}
 {{- end }}
 {{- toYaml $labels }}
 {{- end }}

@@ -62,7 +62,7 @@ roleRef:
 subjects:
   - kind: ServiceAccount
     name: {{ $.account }}
-    namespace: {{ $root.Release.Namespace }}
+    namespace: {{ toYaml $root.Release.Namespace }}
 {{- end }}
 {{- end }}
 

@@ -1,7 +1,7 @@
 {{/* The pods of the profiler lack the labels of the release, whose Services would lead to them. */}}
 {{- define "flamestore.ebpfSelectorLabels" -}}
 app.kubernetes.io/name: {{ include "flamestore.name" . | trunc 58 }}-ebpf
-app.kubernetes.io/instance: {{ .Release.Name }}
+app.kubernetes.io/instance: {{ toYaml .Release.Name }}
 {{- end }}
 
 {{/*

@@ -18,7 +18,7 @@
 
 {{- define "flamestore.selectorLabels" -}}
 app.kubernetes.io/name: {{ include "flamestore.name" . }}
-app.kubernetes.io/instance: {{ .Release.Name }}
+app.kubernetes.io/instance: {{ toYaml .Release.Name }}
 {{- end }}
 
 {{- define "flamestore.labels" -}}

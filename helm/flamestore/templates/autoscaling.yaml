@@ -9,7 +9,7 @@ apiVersion: autoscaling/v2
 kind: HorizontalPodAutoscaler
 metadata:
   name: {{ include "flamestore.componentName" (dict "root" $ "component" $component) }}
-  namespace: {{ $.Release.Namespace }}
+  namespace: {{ toYaml $.Release.Namespace }}
   labels:
     {{- include "flamestore.labels" $ | nindent 4 }}
     app.kubernetes.io/component: {{ $component }}

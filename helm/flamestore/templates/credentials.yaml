@@ -8,7 +8,7 @@ apiVersion: v1
 kind: Secret
 metadata:
   name: {{ include "flamestore.authFileSecret" . }}
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ toYaml .Release.Namespace }}
   labels:
     {{- include "flamestore.labels" . | nindent 4 }}
 data:
@@ -19,7 +19,7 @@ apiVersion: v1
 kind: Secret
 metadata:
   name: {{ include "flamestore.tokensSecret" . }}
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ toYaml .Release.Namespace }}
   labels:
     {{- include "flamestore.labels" . | nindent 4 }}
   annotations:

@@ -23,7 +23,7 @@ apiVersion: v1
 kind: {{ ternary "Secret" "ConfigMap" $hasToken }}
 metadata:
   name: {{ include "flamestore.fullname" . }}-datasource
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ toYaml .Release.Namespace }}
   labels:
     {{- include "flamestore.labels" . | nindent 4 }}
     {{- with $s.labels }}

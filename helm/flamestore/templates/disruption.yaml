@@ -8,7 +8,7 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: {{ include "flamestore.componentName" (dict "root" $ "component" $component) }}
-  namespace: {{ $.Release.Namespace }}
+  namespace: {{ toYaml $.Release.Namespace }}
   labels:
     {{- include "flamestore.labels" $ | nindent 4 }}
     app.kubernetes.io/component: {{ $component }}

@@ -22,7 +22,7 @@ apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: {{ $name }}
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ toYaml .Release.Namespace }}
   labels:
     {{- include "flamestore.labels" . | nindent 4 }}
 {{- include "flamestore.podRights" (dict "root" . "purpose" "ebpf" "account" $name "namespaces" (list)) }}
@@ -31,7 +31,7 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ $name }}
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ toYaml .Release.Namespace }}
   labels:
     {{- include "flamestore.labels" . | nindent 4 }}
 data:
@@ -42,7 +42,7 @@ apiVersion: apps/v1
 kind: DaemonSet
 metadata:
   name: {{ $name }}
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ toYaml .Release.Namespace }}
   labels:
     {{- include "flamestore.labels" . | nindent 4 }}
     app.kubernetes.io/component: ebpf
@@ -92,7 +92,7 @@ spec:
             - name: FLAMESTORE_TOKEN
               valueFrom:
                 secretKeyRef:
-                  name: {{ . }}
+                  name: {{ toYaml . }}
                   key: writer
             {{- end }}
           # The profiler loads programs into the kernel, and reads the memory and the files of all processes.
@@ -124,7 +124,7 @@ spec:
         {{- with $server.ca }}
         - name: tls
           secret:
-            secretName: {{ . }}
+            secretName: {{ toYaml . }}
             items:
               - { key: ca.crt, path: ca.crt }
         {{- end }}

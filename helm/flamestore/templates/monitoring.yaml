@@ -7,7 +7,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
   name: {{ include "flamestore.fullname" . }}
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ toYaml .Release.Namespace }}
   labels:
     {{- include "flamestore.labels" . | nindent 4 }}
     {{- with $monitor.labels }}
@@ -81,7 +81,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
   name: {{ include "flamestore.fullname" $ }}-{{ base $path | trimSuffix ".yaml" }}
-  namespace: {{ $.Release.Namespace }}
+  namespace: {{ toYaml $.Release.Namespace }}
   labels:
     {{- include "flamestore.labels" $ | nindent 4 }}
     {{- with $.Values.prometheusRule.labels }}
@@ -98,7 +98,7 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ include "flamestore.fullname" $ }}-{{ base $path | trimSuffix ".json" }}-dashboard
-  namespace: {{ $.Release.Namespace }}
+  namespace: {{ toYaml $.Release.Namespace }}
   labels:
     {{- include "flamestore.labels" $ | nindent 4 }}
     {{- with $.Values.dashboards.labels }}

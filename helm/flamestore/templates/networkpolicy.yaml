@@ -6,7 +6,7 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: {{ include "flamestore.fullname" . }}
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ toYaml .Release.Namespace }}
   labels:
     {{- include "flamestore.labels" . | nindent 4 }}
 spec:
@@ -28,7 +28,7 @@ spec:
         - podSelector:
             matchLabels:
               app.kubernetes.io/name: {{ include "flamestore.name" $ }}-test
-              app.kubernetes.io/instance: {{ $.Release.Name }}
+              app.kubernetes.io/instance: {{ toYaml $.Release.Name }}
         {{- if $.Values.ebpf.enabled }}
         - podSelector:
             matchLabels:

@@ -5,7 +5,7 @@ apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: {{ include "flamestore.serviceAccountName" . }}
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ toYaml .Release.Namespace }}
   labels:
     {{- include "flamestore.labels" . | nindent 4 }}
   {{- with .Values.pyroscope.serviceAccount.annotations }}

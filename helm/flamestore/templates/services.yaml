@@ -15,7 +15,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}
-  namespace: {{ $.Release.Namespace }}
+  namespace: {{ toYaml $.Release.Namespace }}
   labels:
     {{- include "flamestore.labels" $ | nindent 4 }}
     app.kubernetes.io/component: {{ $component }}
@@ -50,7 +50,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}-headless
-  namespace: {{ $.Release.Namespace }}
+  namespace: {{ toYaml $.Release.Namespace }}
   labels:
     {{- include "flamestore.labels" $ | nindent 4 }}
     app.kubernetes.io/component: {{ $component }}
@@ -85,7 +85,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ include "flamestore.fullname" . }}-memberlist
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ toYaml .Release.Namespace }}
   labels:
     {{- include "flamestore.labels" . | nindent 4 }}
     prometheus.io/service-monitor: "false"
@@ -113,7 +113,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ $.Release.Name }}-{{ $name }}
-  namespace: {{ $.Release.Namespace }}
+  namespace: {{ toYaml $.Release.Namespace }}
   labels:
     {{- include "flamestore.labels" $ | nindent 4 }}
     prometheus.io/service-monitor: "false"

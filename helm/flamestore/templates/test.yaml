@@ -7,11 +7,11 @@ apiVersion: v1
 kind: Pod
 metadata:
   name: {{ include "flamestore.fullname" . }}-test
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ toYaml .Release.Namespace }}
   labels:
     # Not those of the release, whose Services would lead here.
     app.kubernetes.io/name: {{ include "flamestore.name" . }}-test
-    app.kubernetes.io/instance: {{ .Release.Name }}
+    app.kubernetes.io/instance: {{ toYaml .Release.Name }}
   annotations:
     helm.sh/hook: test
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded

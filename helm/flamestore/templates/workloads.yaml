@@ -18,7 +18,7 @@ apiVersion: apps/v1
 kind: {{ $settings.kind }}
 metadata:
   name: {{ $name }}
-  namespace: {{ $.Release.Namespace }}
+  namespace: {{ toYaml $.Release.Namespace }}
   labels:
     {{- include "flamestore.labels" $ | nindent 4 }}
     app.kubernetes.io/component: {{ $component }}
