@@ -64,6 +64,8 @@ pub(crate) struct Contrast {
     pub(crate) load_ratio: f64,
     /// The second side has only processes that still compile their code, so its cost says nothing about the later one.
     pub(crate) is_warming_up: bool,
+    /// The first side may include a slow warm-up, whose end would look like a saving at equal load.
+    pub(crate) has_cold_baseline: bool,
     /// The shares of the runtime's work outside of the causes.
     runtime: Sides<Share>,
 }
@@ -92,6 +94,7 @@ impl Contrast {
             moved: Vec::new(),
             load_ratio: 1.0,
             is_warming_up: false,
+            has_cold_baseline: false,
             runtime: Sides::default(),
         };
         if !contrast.has_samples() {

@@ -13,6 +13,8 @@
 //! ```
 //!
 //! The [replacement](replacements) of all instances without a new version is a deploy too. It is called a *restart*.
+//!
+//! A version that is replaced during its warm-up was never judged. Its successor is compared with the version before it.
 
 mod attribution;
 mod duration;
@@ -34,7 +36,7 @@ use crate::steps;
 use crate::window::{SIDE_MS, Window, Windows};
 pub(crate) use attribution::MIN_EARLY_CHANGE;
 use attribution::{belongs_to_version, is_restored_by_rollback, is_taken_over};
-use replacements::Restart;
+use replacements::{Restart, Restarts};
 
 /// Maximum number of deploys that are compared. The latest ones are.
 pub const MAX_DEPLOYS: usize = 150;
@@ -55,7 +57,7 @@ struct Succession {
 pub(crate) struct Deploys {
     /// Those with enough data, by their time.
     pub(crate) compared: Vec<Deploy>,
-    /// One still runs, and is too young for a comparison or is still warming up.
+    /// One still runs, and is too young for a comparison or is still warming up. Or a restart is just ending.
     pub(crate) has_young: bool,
 }
 
@@ -88,8 +90,10 @@ pub(crate) async fn compare<H: History>(
     grid: &Grid,
 ) -> Result<Deploys, H::Error> {
     let fleet = windows.fleet;
-    let mut deploys = Deploys { compared: Vec::new(), has_young: false };
-    for succession in successions(reader.history, fleet).await? {
+    let Restarts { completed, has_one_ending } = replacements::restarts(reader.history, fleet).await?;
+    let mut deploys = Deploys { compared: Vec::new(), has_young: has_one_ending };
+    for mut succession in successions(fleet, completed) {
+        succession.skip_unjudged_baseline(fleet, &deploys.compared);
         let deploy = compare_spans(reader, windows, grid, &succession).await?;
         let is_judged = deploy.as_ref().is_some_and(|it| it.contrast.has_samples() && !it.contrast.is_warming_up);
         deploys.has_young |= !is_judged && succession.awaits_verdict(fleet);
@@ -99,7 +103,7 @@ pub(crate) async fn compare<H: History>(
 }
 
 /// Returns the latest new versions, and as many of the latest restarts as [`MAX_DEPLOYS`] leaves room for, by their time.
-async fn successions<H: History>(history: &H, fleet: &Fleet) -> Result<Vec<Succession>, H::Error> {
+fn successions(fleet: &Fleet, restarts: Vec<Restart>) -> Vec<Succession> {
     let mut all = Vec::new();
     for new in fleet.spans.len().saturating_sub(MAX_DEPLOYS)..fleet.spans.len() {
         let Some(old) = fleet.predecessor(&fleet.spans[new]) else { continue };
@@ -107,12 +111,11 @@ async fn successions<H: History>(history: &H, fleet: &Fleet) -> Result<Vec<Succe
             all.push(Succession { indexes: Sides { before: old, after: new }, parts: None });
         }
     }
-    let restarts = replacements::restarts(history, fleet).await?;
     for Restart { index, parts } in restarts.into_iter().rev().take(MAX_DEPLOYS - all.len()) {
         all.push(Succession { indexes: Sides { before: index, after: index }, parts: Some(parts) });
     }
     all.sort_by_key(|one| one.spans(fleet).after.from_ms);
-    Ok(all)
+    all
 }
 
 impl Succession {
@@ -123,10 +126,27 @@ impl Succession {
         }
     }
 
+    /// Takes the baseline of the old version if that never got warm, because a cause of it would be on both sides. An old
+    /// version with a gross cause stays, so that a fix of it shows. A rollback brings no new cause.
+    fn skip_unjudged_baseline(&mut self, fleet: &Fleet, earlier: &[Deploy]) {
+        let brought_old = |it: &&Deploy| !it.is_restart() && it.succession.indexes.after == self.indexes.before;
+        let Some(previous) = earlier.iter().find(brought_old) else { return };
+        let is_unjudged = previous.contrast.is_warming_up && previous.contrast.suspects.is_empty();
+        if is_unjudged && self.is_new_version(fleet) && previous.succession.is_new_version(fleet) {
+            self.indexes.before = previous.succession.indexes.before;
+        }
+    }
+
+    /// Returns whether it is neither a restart nor a rollback.
+    fn is_new_version(&self, fleet: &Fleet) -> bool {
+        let Sides { before: old, after: new } = self.spans(fleet);
+        self.parts.is_none() && !fleet.is_rollback(new, old)
+    }
+
     /// Returns whether its new instances are young and still run. A rollback goes to a version that is known.
     fn awaits_verdict(&self, fleet: &Fleet) -> bool {
-        let Sides { before: old, after: new } = self.spans(fleet);
-        let is_new = self.parts.is_some() || !fleet.is_rollback(new, old);
+        let new = self.spans(fleet).after;
+        let is_new = self.parts.is_some() || self.is_new_version(fleet);
         is_new && !fleet.continues_after(new.until_ms) && new.until_ms - new.from_ms < steps::MIN_AGE_MS
     }
 }

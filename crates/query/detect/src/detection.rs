@@ -18,7 +18,7 @@ use crate::amounts::{self, creep, locks, shares, waiting};
 use crate::change_point::MIN_DURATION_MS;
 use crate::contrast::MIN_SAMPLES;
 use crate::deploys::replacements::has_turnover;
-use crate::deploys::{Deploy, Deploys, LoadChange};
+use crate::deploys::{Deploy, Deploys, LoadChange, MIN_EARLY_CHANGE};
 use crate::effects::with_effects;
 use crate::finding::{Evidence, Finding};
 use crate::fleet::Fleet;
@@ -121,10 +121,12 @@ pub async fn detect<H: History>(
     Ok(detection)
 }
 
-/// Returns whether a young step only repeats an open finding, as the end of a rollout does.
+/// Returns whether a young step only repeats an open finding, as the end of a rollout does. A finding of less than
+/// half its size does not explain it.
 fn is_part_of(young: &Finding, known: &Finding) -> bool {
     let starts_together = young.since_ms.abs_diff(known.since_ms) <= SAME_START_MS;
-    known.ended_ms.is_none() && (is_repeated_by(known, young) || (starts_together && known.place() == young.place()))
+    let is_alike = is_repeated_by(known, young) || (starts_together && known.place() == young.place());
+    known.ended_ms.is_none() && is_alike && known.change >= young.change / 2.0
 }
 
 /// Reads a range and its baseline. Returns `None` if the range has no data.
@@ -275,12 +277,21 @@ fn joined(mut found: Vec<Finding>) -> Vec<Finding> {
 }
 
 /// Returns whether a later finding is the first one again. It is not if another version raises the function further, as
-/// from 10 to 20 % after a rise from 5 to 10 %. Nor is a further and larger step, because the first may be too small for an alert.
+/// from 10 to 20 % after a rise from 5 to 10 %. Nor is a further step or restart that [matters](matters_after).
 fn is_repeated_by(first: &Finding, later: &Finding) -> bool {
     let is_further = later.shares.before.share > (first.shares.before.share + first.shares.after.share) / 2.0;
-    let is_larger_step = matches!(later.evidence, Evidence::Share { .. }) && later.change > first.change;
-    let is_new = is_further && (first.version != later.version || is_larger_step);
+    let is_own_step = matches!(later.evidence, Evidence::Share { .. }) && matters_after(first, later);
+    let is_new = is_further && (first.version != later.version || is_own_step);
     first.identity().is_continued_by(&later.identity()) && !is_new
+}
+
+/// Returns whether a further step takes the place of the first, with which it shares its id. A larger one does, because
+/// the first may be too small for an alert. So does an open one of half the size at another time, because the first may be
+/// accepted. That one must add 8 %, so that no notice replaces a regression.
+fn matters_after(first: &Finding, later: &Finding) -> bool {
+    let is_own_event = later.ended_ms.is_none() && later.since_ms.abs_diff(first.since_ms) > SAME_START_MS;
+    let min_change = (first.change / 2.0).max(2.0 * MIN_EARLY_CHANGE);
+    later.change > first.change || (is_own_event && later.change >= min_change)
 }
 
 #[cfg(test)]
@@ -290,16 +301,45 @@ mod tests {
     use super::*;
     use crate::ShareEstimate;
 
-    #[test]
-    fn a_small_step_does_not_hide_a_larger_one_of_its_function() {
-        let step = |hour: i64, before: f64, after: f64| Finding {
+    fn step(hour: i64, before: f64, after: f64) -> Finding {
+        Finding {
             since_ms: hour * HOUR_MS,
             shares: Sides { before, after }.map(|share| ShareEstimate { share, error: 0.0 }),
             change: (after - before) / (1.0 - after),
             ..Finding::default()
-        };
+        }
+    }
+
+    #[test]
+    fn a_second_step_hours_later_is_new_if_it_has_half_the_size() {
+        // They add 29 and 17 %.
+        let [first, second] = [step(1, 0.1, 0.3), step(5, 0.3, 0.4)];
+        assert_eq!(joined(vec![first.clone(), second.clone()]), std::slice::from_ref(&second));
+        let ended = Finding { ended_ms: Some(10 * HOUR_MS), ..second };
+        for repetition in [ended, step(1, 0.3, 0.4), step(5, 0.3, 0.37)] {
+            assert_eq!(joined(vec![first.clone(), repetition]), std::slice::from_ref(&first));
+        }
+    }
+
+    #[test]
+    fn a_small_step_does_not_hide_a_larger_one_of_its_function() {
         let large = step(5, 0.08, 0.3);
         assert_eq!(joined(vec![step(1, 0.05, 0.08), large.clone()]), std::slice::from_ref(&large));
         assert_eq!(joined(vec![large.clone(), step(9, 0.3, 0.32)]), [large]);
+    }
+
+    #[test]
+    fn a_small_cause_does_not_hide_a_large_young_step_in_its_place() {
+        let cause = |function: &str, minute: i64, change: f64| Finding {
+            function: function.to_owned(),
+            caller: Some("cart".to_owned()),
+            since_ms: minute * MINUTE_MS,
+            change,
+            ..Finding::default()
+        };
+        for function in ["encode", "query"] {
+            let young = cause(function, 20, 0.5);
+            assert_eq!([0.02, 0.3].map(|change| is_part_of(&young, &cause("encode", 0, change))), [false, true]);
+        }
     }
 }

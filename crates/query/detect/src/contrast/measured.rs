@@ -82,10 +82,11 @@ impl Contrast {
             runtime = (runtime - in_mean_instance).max(0.0);
         }
         let whole = cost_ratio - 1.0 - in_mean_instance + in_affected_instance;
+        let is_comparable = suspect.affected >= 1.0 && !self.has_cold_baseline;
         MeasuredChange {
             ranges: Some([range_of(&parts.before), range_of(&parts.after)]),
             is_of_all_instances,
-            at_equal_load: (suspect.affected >= 1.0).then(|| self.cost_ratio() / self.load_ratio - 1.0),
+            at_equal_load: is_comparable.then(|| self.cost_ratio() / self.load_ratio - 1.0),
             ..MeasuredChange::new(whole, in_affected_instance, runtime, other_functions)
         }
     }

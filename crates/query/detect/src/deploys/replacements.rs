@@ -18,6 +18,9 @@
 //! | the next run of a cron job | there is a pause between the old and the new instances |
 //! | short-lived pods | the old ones have lived for less than 30 minutes, or were replaced twice in the last four hours |
 //! | the promotion of a canary | another version ran just before |
+//!
+//! A restart is certain only some minutes after its last old instance. A gate asks sooner, so one that [is
+//! ending](is_ending) already counts as young.
 
 use flamestore_compare::Sides;
 use flamestore_model::time::{HOUR_MS, MINUTE_MS};
@@ -38,6 +41,13 @@ pub(crate) struct Restart {
     pub(crate) parts: Sides<VersionSpan>,
 }
 
+#[derive(Debug, Default)]
+pub(crate) struct Restarts {
+    pub(crate) completed: Vec<Restart>,
+    /// A further one seems to end with the data.
+    pub(crate) has_one_ending: bool,
+}
+
 /// A time that no instance has outlived.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(crate) struct Replacement {
@@ -49,20 +59,21 @@ pub(crate) struct Replacement {
 }
 
 /// Returns the restarts of the latest spans. It reads the instances only of those spans that had some turnover.
-pub(crate) async fn restarts<H: History>(history: &H, fleet: &Fleet) -> Result<Vec<Restart>, H::Error> {
+pub(crate) async fn restarts<H: History>(history: &H, fleet: &Fleet) -> Result<Restarts, H::Error> {
     let mut indexes = Vec::from_iter(fleet.spans.len().saturating_sub(MAX_DEPLOYS)..fleet.spans.len());
     indexes.retain(|index| {
         let span = &fleet.spans[*index];
         span.until_ms - span.from_ms > SIDE_MS && has_turnover(history, span)
     });
     if indexes.is_empty() {
-        return Ok(Vec::new());
+        return Ok(Restarts::default());
     }
     let spans = indexes.iter().map(|index| &fleet.spans[*index]);
     let scopes = Vec::from_iter(spans.map(|span| span.scope(span.from_ms, span.until_ms)));
-    let mut found = Vec::new();
+    let mut found = Restarts::default();
     for (index, instances) in indexes.into_iter().zip(history.instances(&scopes).await?) {
-        found.extend(restarts_of_span(fleet, index, &instances));
+        found.completed.extend(restarts_of_span(fleet, index, &instances));
+        found.has_one_ending |= is_ending(fleet, index, &instances);
     }
     Ok(found)
 }
@@ -89,6 +100,43 @@ fn restarts_of_span(fleet: &Fleet, index: usize, instances: &[InstanceSpan]) -> 
         }
     }
     found
+}
+
+/// Returns whether the data ends with the rollout of a restart. Each instance that has started within the last hour, and
+/// after the latest replacement, may be its first one.
+fn is_ending(fleet: &Fleet, index: usize, instances: &[InstanceSpan]) -> bool {
+    let Some(now_ms) = instances.iter().map(|instance| instance.last_ms).max() else { return false };
+    if fleet.continues_after(fleet.spans[index].until_ms) {
+        return false;
+    }
+    let all = replacements(fleet, instances);
+    let earliest_ms = all.last().map_or(0, |latest| latest.until_ms).max(now_ms - HOUR_MS);
+    let starts_ms = instances.iter().map(|instance| instance.first_ms).filter(|start_ms| *start_ms > earliest_ms);
+    let mut rollouts = starts_ms.filter_map(|start_ms| nearly_complete(instances, start_ms, now_ms, fleet.profile_ms));
+    rollouts.any(|one| has_settled_baseline(&one, &all) && runs_alone(fleet, index, &one))
+}
+
+/// Returns the rollout from a time on, if it has lately stopped an old instance and started a new one. An instance has
+/// stopped once it has missed a profile, so the last old ones still seem to run. They must be at most half of the old
+/// ones, and fewer than the new ones.
+fn nearly_complete(instances: &[InstanceSpan], from_ms: i64, now_ms: i64, profile_ms: i64) -> Option<Replacement> {
+    let runs = |instance: &InstanceSpan| instance.last_ms + profile_ms >= now_ms;
+    let is_recent = |time_ms: i64| now_ms - time_ms < MIN_AGE_MS;
+    let old = Vec::from_iter(instances.iter().filter(|instance| is_old_at(instance, from_ms)));
+    let new = Vec::from_iter(instances.iter().filter(|instance| instance.first_ms >= from_ms && runs(instance)));
+    let remaining = old.iter().filter(|instance| runs(instance)).count();
+    let is_active = old.iter().any(|instance| !runs(instance) && is_recent(instance.last_ms))
+        && new.iter().any(|instance| is_recent(instance.first_ms));
+    if !is_active || 2 * remaining > old.len() || remaining >= new.len() {
+        return None;
+    }
+    let age_ms = median(old.iter().map(|instance| (from_ms - instance.first_ms) as f64))? as i64;
+    Some(Replacement { from_ms, until_ms: now_ms, age_ms })
+}
+
+/// Returns whether an instance ran in the minutes before a rollout.
+fn is_old_at(instance: &InstanceSpan, from_ms: i64) -> bool {
+    instance.first_ms < from_ms && instance.last_ms >= from_ms - MIN_AGE_MS
 }
 
 /// Returns whether the old instances have lived long enough for a side, and their end was no routine.
@@ -129,7 +177,7 @@ fn ending_at(instances: &[InstanceSpan], end_ms: i64, max_pause_ms: i64) -> Opti
         return None;
     }
     let from_ms = start_ms.min(end_ms);
-    let is_old = |instance: &&InstanceSpan| instance.first_ms < from_ms && instance.last_ms >= from_ms - MIN_AGE_MS;
+    let is_old = |instance: &&InstanceSpan| is_old_at(instance, from_ms);
     let ages_ms = instances.iter().filter(is_old).map(|old| (from_ms - old.first_ms) as f64);
     Some(Replacement {
         from_ms: floor_to(from_ms, MINUTE_MS),
@@ -145,8 +193,8 @@ mod tests {
     use super::*;
     use crate::history::{LoadPoint, VersionSeries};
 
-    /// Returns the minutes between the sides of each restart. Each pod has the minutes of its life.
-    fn rollouts(pods: impl IntoIterator<Item = Range<i64>>) -> Vec<(i64, i64)> {
+    /// Each pod has the minutes of its life.
+    fn history(pods: impl IntoIterator<Item = Range<i64>>) -> (Fleet, Vec<InstanceSpan>) {
         let pods = Vec::from_iter(pods);
         let point = |minute: i64| LoadPoint {
             time_ms: minute * MINUTE_MS,
@@ -160,8 +208,39 @@ mod tests {
             first_ms: life.start * MINUTE_MS,
             last_ms: life.end * MINUTE_MS,
         }));
+        (fleet, instances)
+    }
+
+    /// Returns the minutes between the sides of each restart.
+    fn rollouts(pods: impl IntoIterator<Item = Range<i64>>) -> Vec<(i64, i64)> {
+        let (fleet, instances) = history(pods);
         let found = restarts_of_span(&fleet, 0, &instances).into_iter().map(|restart| restart.parts);
         found.map(|parts| (parts.before.until_ms / MINUTE_MS, parts.after.from_ms / MINUTE_MS)).collect()
+    }
+
+    fn ends_with_restart(pods: impl IntoIterator<Item = Range<i64>>) -> bool {
+        let (fleet, instances) = history(pods);
+        is_ending(&fleet, 0, &instances)
+    }
+
+    #[test]
+    fn a_restart_is_noticed_while_its_last_old_pod_stops() {
+        assert!(ends_with_restart([0..101, 0..102, 0..103, 100..103, 101..103, 102..103]));
+        assert!(ends_with_restart([0..101, 0..102, 100..102, 101..102]));
+        assert!(ends_with_restart([0..100, 0..100, 100..101, 100..101]));
+        assert!(ends_with_restart([0..101, 100..102]));
+    }
+
+    #[test]
+    fn autoscaling_one_new_pod_and_routine_are_no_ending_restart() {
+        assert!(!ends_with_restart([0..102, 100..102, 100..102]));
+        assert!(!ends_with_restart([0..102, 0..101, 0..101]));
+        assert!(!ends_with_restart([0..102, 0..100, 100..102]));
+        assert!(!ends_with_restart([0..199, 180..200]));
+        assert!(!ends_with_restart([0..45, 60..61]));
+        assert!(!ends_with_restart([0..20, 20..21]));
+        // One pod is renewed 20 minutes after a restart.
+        assert!(!ends_with_restart([0..101, 0..102, 100..120, 101..121, 120..121]));
     }
 
     #[test]

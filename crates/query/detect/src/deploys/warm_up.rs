@@ -43,7 +43,10 @@ pub(super) async fn contrast<H: History>(
         }
     }
     if let Some(warm) = warm_windows(windows, spans, first.after.scope.from_ms) {
-        return Contrast::read(reader, grid, warm).await;
+        let has_cold_baseline = warm.before.scope.from_ms < spans.before.from_ms + WarmUp::Slow.ms();
+        let mut contrast = Contrast::read(reader, grid, warm).await?;
+        contrast.has_cold_baseline = has_cold_baseline;
+        return Ok(contrast);
     }
     let mut contrast = Contrast::read(reader, grid, first).await?;
     contrast.is_warming_up = true;

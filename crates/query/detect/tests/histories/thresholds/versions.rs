@@ -1,7 +1,8 @@
 //! The thresholds of the comparison of two versions.
 
 use flamestore_compare::Sides;
-use flamestore_detect::{Finding, HistoryScope, ShareEstimate, allocator};
+use flamestore_detect::{Finding, HistoryScope, ShareEstimate, ValueMeaning, allocator, detect};
+use flamestore_model::senders::WarmUp;
 
 use crate::generator::HOUR;
 use crate::script::{MAX_BYTES, Script, Stacks, minute, ms, within};
@@ -173,4 +174,36 @@ fn a_version_whose_compiler_has_3_percent_against_1_is_compared_after_a_warm_up(
         minute(found.scopes.after.from_ms) - DEPLOY
     };
     assert_eq!([0.018, 0.03].map(skipped_minutes), [0, 15]);
+}
+
+/// Returns the regressions of a runtime that warms up slowly.
+fn regressions_of_jvm(script: &Script) -> Vec<Finding> {
+    let measure = ValueMeaning { warm_up: WarmUp::Slow, ..script.measure() };
+    now(detect(script, measure, ms(0), script.end_ms(), MAX_BYTES)).regressions
+}
+
+#[test]
+fn the_successor_of_a_version_that_never_got_warm_is_compared_with_the_one_before() {
+    let versions = |minutes: usize, factor_of_next: f64| {
+        let script = Script::new(SHARES)
+            .pods(3, "1", 0..DEPLOY, |_| with_cart(1.0, 0.0))
+            .pods(3, "2", DEPLOY..DEPLOY + minutes, |_| with_cart(3.0, 0.0))
+            .pods(3, "3", DEPLOY + minutes..END + HOUR, |_| with_cart(factor_of_next, 0.0));
+        let found = regressions_of_jvm(&script).into_iter();
+        Vec::from_iter(found.map(|one| format!("{} to {}", one.previous_version.unwrap(), one.version.unwrap())))
+    };
+    assert_eq!(versions(10, 3.0), ["1 to 3"]);
+    assert_eq!(versions(30, 3.0), ["1 to 2"]);
+    assert_eq!(versions(10, 1.0), Vec::<String>::new());
+}
+
+#[test]
+fn a_baseline_within_its_own_warm_up_gives_no_cost_at_equal_load() {
+    let has_cost = |deployed: usize| {
+        let old = Script::new(SHARES).pods(3, "1", 0..deployed, |_| with_cart(1.0, 0.0));
+        let found = regressions_of_jvm(&old.pods(3, "2", deployed..deployed + HOUR, |_| with_cart(2.5, 0.0)));
+        let [found] = &found[..] else { panic!("{found:#?}") };
+        found.measured.unwrap().at_equal_load.is_some()
+    };
+    assert_eq!([18, DEPLOY].map(has_cost), [false, true]);
 }
