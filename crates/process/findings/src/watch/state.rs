@@ -18,7 +18,7 @@ pub(crate) use acceptance::apply_acceptance;
 use acceptance::is_part_of_accepted_leak;
 use alerting::AlertName;
 pub(super) use alerting::AlsoAlerting;
-use renames::is_far_larger;
+use renames::{has_outgrown_notice, is_far_larger};
 
 /// Maximum number of bytes in the function names of a tenant's findings.
 const MAX_NAME_BYTES: usize = 512 << 10;
@@ -177,11 +177,17 @@ impl Tracked {
         }
         self.is_only_listed = false;
         let is_further_step = self.has_further_step(seen);
+        let is_outgrown = has_outgrown_notice(seen, &self.regression);
+        let is_larger_notice = self.regression.is_notice && seen.is_notice && is_far_larger(seen, &self.regression);
         match (state, &candidate.recheck) {
             (_, Recheck::Ended) => self.resolve(now_ms, now_ms),
             (RegressionState::Resolved, Recheck::Holds) => *self = Tracked::open(candidate, now_ms),
             (RegressionState::Resolved, Recheck::Unknown) => {}
-            (RegressionState::Accepted, _) if is_further_step => *self = Tracked::open(candidate, now_ms),
+            (RegressionState::Accepted, _) if is_further_step || is_outgrown => {
+                *self = Tracked::open(candidate, now_ms)
+            }
+            // The accepted size stays, so that the notice opens again if it becomes a regression.
+            (RegressionState::Accepted, _) if is_larger_notice => self.confirmed_at_ms = now_ms,
             // The first baseline stays, so that the finding lasts until both steps are undone.
             _ if is_further_step => self.confirmed_at_ms = now_ms,
             _ => {
@@ -200,13 +206,14 @@ impl Tracked {
             && seen.since_ms > self.regression.since_ms.saturating_add_unsigned(SAME_START_MS)
     }
 
-    /// Returns whether an open finding with the same id is a later occurrence, or has become a regression.
+    /// Returns whether a listed finding with the same id is a later occurrence, or has become a regression.
     fn is_outdated_by(&self, seen: &Regression) -> bool {
         let known = &self.regression;
         let is_resolved = known.state == RegressionState::Resolved;
         let is_further_step = self.has_further_step(seen) && (known.is_notice || !seen.is_notice);
         let has_lasted = self.is_open() && known.is_notice && !seen.is_notice;
-        seen.ended_ms.is_none() && (is_resolved || is_further_step || has_lasted)
+        let is_outgrown = self.is_accepted() && has_outgrown_notice(seen, known);
+        is_outgrown || (seen.ended_ms.is_none() && (is_resolved || is_further_step || has_lasted))
     }
 
     /// An acceptance must not hide a far larger cause.

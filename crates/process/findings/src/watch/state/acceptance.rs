@@ -1,13 +1,14 @@
 //! Accepts findings, and ends acceptances.
 //!
 //! An acceptance is for the causes that are known when it is given. It also covers another name of such a cause, and
-//! further, smaller allocation sites of an accepted leak. Any other later cause alerts.
+//! further, smaller allocation sites of an accepted leak. Any other later cause alerts, and so does an accepted notice that
+//! becomes a far larger regression.
 
 use flamestore_analysis::regressions::Candidate;
 use flamestore_model::{Fault, Kind};
 use flamestore_report::regressions::{FindingAcceptance, Regression, RegressionState};
 
-use super::renames::is_far_larger;
+use super::renames::{has_outgrown_notice, is_far_larger};
 use super::{Findings, Tracked, is_same_regression};
 
 /// The findings that a request means.
@@ -193,7 +194,7 @@ pub(crate) fn apply_acceptance(stored: &[Regression], regressions: &mut [Regress
 fn is_occurrence_of(accepted: &Regression, finding: &Regression) -> bool {
     let is_redeployed =
         finding.id == accepted.id && finding.version.is_some() && !finding.has_other_file_than(accepted);
-    is_redeployed || is_same_regression(accepted, finding)
+    (is_redeployed || is_same_regression(accepted, finding)) && !has_outgrown_notice(finding, accepted)
 }
 
 fn may_be_renamed(accepted: &Regression, finding: &Regression) -> bool {

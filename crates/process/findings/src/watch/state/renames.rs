@@ -25,6 +25,11 @@ pub(super) fn is_far_larger(finding: &Regression, known: &Regression) -> bool {
     size(finding) > MAX_SIZE_FACTOR * size(known)
 }
 
+/// Returns whether a notice has become a regression that its acceptance must not hide.
+pub(super) fn has_outgrown_notice(finding: &Regression, known: &Regression) -> bool {
+    known.is_notice && !finding.is_notice && is_far_larger(finding, known)
+}
+
 fn names_function(finding: &Regression) -> bool {
     finding.function != ALL_FUNCTIONS
 }

@@ -147,6 +147,47 @@ fn accepting_a_notice_leaves_the_regression_of_its_incident_open() {
     assert_eq!(shown(&findings), ["encode@2 Open 70", "render@ Accepted 70"]);
 }
 
+fn notice_with_rise(rise: f64) -> Candidate {
+    let mut found = with_rise("encode", rise);
+    found.regression.is_notice = true;
+    found
+}
+
+fn with_accepted_notice() -> Findings {
+    let mut findings = Findings::default();
+    find(&mut findings, &[notice_with_rise(0.03)], 70);
+    findings.accept(&ById("encode@2"), &[], &by_alice(), 72 * MINUTE).unwrap();
+    findings
+}
+
+fn state_in_search(findings: &Findings, found: &Candidate) -> RegressionState {
+    let mut searched = [found.regression.clone()];
+    apply_acceptance(&[findings.tracked[0].regression.clone()], &mut searched);
+    searched[0].state
+}
+
+#[test]
+fn an_accepted_notice_opens_again_only_as_a_far_larger_regression() {
+    for (rise, state, alerts) in [(0.055, RegressionState::Accepted, 0), (0.4, RegressionState::Open, 1)] {
+        let mut findings = with_accepted_notice();
+        find(&mut findings, &[notice_with_rise(rise)], 75);
+        assert_eq!(shown(&findings), ["encode@2 Accepted 70"]);
+        assert_eq!(state_in_search(&findings, &with_rise("encode", rise)), state);
+        find(&mut findings, &[with_rise("encode", rise)], 80);
+        assert_eq!((findings.tracked[0].regression.state, firing(&findings).len()), (state, alerts));
+    }
+}
+
+#[test]
+fn a_regression_that_has_outgrown_an_accepted_notice_can_be_accepted() {
+    let mut findings = with_accepted_notice();
+    let listed = [with_rise("encode", 0.4)];
+    findings.accept(&ById("encode@2"), &listed, &by_alice(), 75 * MINUTE).unwrap();
+    assert_eq!(state_in_search(&findings, &listed[0]), RegressionState::Accepted);
+    find(&mut findings, &listed, 80);
+    assert!(firing(&findings).is_empty());
+}
+
 #[test]
 fn an_accepted_leak_covers_only_smaller_sites_of_its_version() {
     let mut findings = Findings::default();
