@@ -11,7 +11,11 @@
 //!    could make no statement about one.
 //! 4. It *passes*.
 //!
-//! Each deployment that got the version counts, so the outcome is that of the worst.
+//! Each deployment that got the version counts, so the outcome is that of the worst. The lack of data in one is excused if
+//! the same program was judged in another, and either:
+//!
+//! - it is nearly idle, so waiting would not help. Only a production can stand for a production;
+//! - no version is asked for, and it is new and no production, while the judged one is. An example is a preview.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -24,10 +28,15 @@ use flamestore_report::regressions::{
     CheckStatus, DeployMark, Regression, RegressionKind, RegressionReport, RegressionState, ServiceCheck,
 };
 
+// These are the reasons of two checks that are insufficient.
+const NEARLY_IDLE: &str = "the profiles have too few samples";
+const WITHOUT_BASELINE: &str = "the history is too short for a baseline";
+
 /// The options of a request. The default selects all findings, and asks for no outcome.
 #[derive(Debug, Default)]
 pub struct RolloutGate {
-    /// Only the findings that this version, tag or digest brought.
+    /// Only the findings that this version, tag or digest brought, and the lasting ones without a version that began while
+    /// it ran.
     pub version: Option<String>,
     /// Only functions whose share grew by at least this fraction of the whole.
     pub min_share: Option<f64>,
@@ -53,7 +62,7 @@ impl RolloutGate {
         let versions = self.version.as_deref().map(|version| versions_meant(version, &report.deploys));
         for findings in lists {
             if let Some(versions) = &versions {
-                findings.retain(|one| one.version.as_ref().is_some_and(|version| versions.contains(version)));
+                findings.retain(|one| is_of_versions(one, versions, &report.deploys));
             }
             if let Some(min_share) = self.min_share {
                 findings.retain(|one| is_large_enough(one, min_share));
@@ -90,16 +99,23 @@ impl RolloutGate {
 
     /// Names the deployments that were judged, because others may not have the version yet.
     fn passing_words(&self, report: &RegressionReport) -> String {
-        let mut judged = Vec::from_iter(&report.services);
+        let mut checks = Vec::from_iter(&report.services);
         if let Some(version) = &self.version {
             let versions = versions_meant(version, &report.deploys);
-            judged.retain(|check| running_time(check, &versions, &report.deploys).is_some());
+            checks.retain(|check| running_time(check, &versions, &report.deploys).is_some());
         }
-        if judged.iter().all(|check| check.deployment.name.is_none()) {
-            return "no regression was found".to_owned();
+        let excused = deciding(checks.clone()).into_iter().filter(|check| self.is_excused(check, &checks));
+        let not_judged = BTreeSet::from_iter(excused.map(ServiceCheck::program_name));
+        checks.retain(|check| !not_judged.contains(&check.program_name()));
+        let mut words = "no regression was found".to_owned();
+        if checks.iter().any(|check| check.deployment.name.is_some()) {
+            let names = BTreeSet::from_iter(checks.into_iter().map(ServiceCheck::program_name));
+            words = format!("{words} for {}", listed(&Vec::from_iter(names)));
         }
-        let names = BTreeSet::from_iter(judged.into_iter().map(ServiceCheck::program_name));
-        format!("no regression was found for {}", listed(&Vec::from_iter(names)))
+        if not_judged.is_empty() {
+            return words;
+        }
+        format!("{words}; not judged: {}", listed(&Vec::from_iter(not_judged)))
     }
 
     fn counts_state(&self, finding: &Regression) -> bool {
@@ -122,7 +138,8 @@ impl RolloutGate {
             return Some("no service has profiles of CPU, memory or locks in the range".to_owned());
         }
         let Some(version) = &self.version else {
-            return deciding(report.services.iter().collect()).into_iter().find_map(insufficiency);
+            let checks = deciding(report.services.iter().collect());
+            return checks.iter().find_map(|check| self.insufficiency(check, &checks));
         };
         let versions = versions_meant(version, &report.deploys);
         let running_time = |check: &ServiceCheck| running_time(check, &versions, &report.deploys);
@@ -131,13 +148,70 @@ impl RolloutGate {
             let since = rfc3339(report.from_ms - report.from_ms.rem_euclid(1000));
             return Some(format!("no service changed to version {version} since {since}"));
         }
-        deciding(deployed).into_iter().find_map(|check| {
+        let checks = deciding(deployed);
+        checks.iter().copied().find_map(|check| {
             if running_time(check) < Some(self.min_duration) {
                 return Some(format!("{} {version} has run for less than --min-duration", check.program_name()));
             }
-            insufficiency(check)
+            self.insufficiency(check, &checks)
         })
     }
+
+    fn insufficiency(&self, check: &ServiceCheck, all: &[&ServiceCheck]) -> Option<String> {
+        if check.status != CheckStatus::Insufficient || self.is_excused(check, all) {
+            return None;
+        }
+        let lack = status_words(check)?;
+        let way_out = stand_in(check, all).and_then(|other| {
+            let selector = other.deployment.selector.as_ref()?;
+            Some(format!("; to judge only {}, add the labels {selector} to the selector", other.program_name()))
+        });
+        Some(format!("{lack}{}", way_out.unwrap_or_default()))
+    }
+
+    fn is_excused(&self, check: &ServiceCheck, all: &[&ServiceCheck]) -> bool {
+        let Some(judged) = stand_in(check, all) else { return false };
+        match check.reason.as_deref() {
+            Some(NEARLY_IDLE) => true,
+            Some(WITHOUT_BASELINE) => self.version.is_none() && is_production(judged) && !is_production(check),
+            _ => false,
+        }
+    }
+}
+
+/// Returns the check of the same program and measure in a deployment that was judged, a production if there is one.
+fn stand_in<'a>(check: &ServiceCheck, all: &[&'a ServiceCheck]) -> Option<&'a ServiceCheck> {
+    let judged = all.iter().copied().filter(|other| {
+        other.status == CheckStatus::Examined
+            && other.service == check.service
+            && other.workload == check.workload
+            && other.container == check.container
+            && other.profile_type == check.profile_type
+    });
+    judged.max_by_key(|other| is_production(other)).filter(|other| is_production(other) || !is_production(check))
+}
+
+fn is_production(check: &ServiceCheck) -> bool {
+    check.deployment.labels.values().any(|value| value.to_ascii_lowercase().starts_with("prod"))
+}
+
+/// A restart or a step has no version. The gate waits for it while it is young, so it counts once it is proven.
+fn is_of_versions(finding: &Regression, versions: &BTreeSet<String>, deploys: &[DeployMark]) -> bool {
+    if let Some(version) = &finding.version {
+        return versions.contains(version);
+    }
+    finding.state != RegressionState::Resolved
+        && deploys.iter().any(|deploy| versions.contains(&deploy.version) && began_during(finding, deploy))
+}
+
+/// A narrow selector can leave only one container or workload, which a deploy then does not name, unlike a stored finding.
+fn began_during(finding: &Regression, deploy: &DeployMark) -> bool {
+    let agree = |a: &Option<String>, b: &Option<String>| a.is_none() || b.is_none() || a == b;
+    deploy.service == finding.service
+        && agree(&deploy.workload, &finding.workload)
+        && agree(&deploy.container, &finding.container)
+        && deploy.deployment.may_be(&finding.deployment)
+        && (deploy.time_ms..deploy.last_ms).contains(&finding.since_ms)
 }
 
 /// Returns the versions that a request means. A tag that has moved means the newest image of each workload.
@@ -192,13 +266,6 @@ fn is_rate(check: &ServiceCheck) -> bool {
     ProfileType::parse(&check.profile_type).is_ok_and(|one| QuantityKind::of(&one) == QuantityKind::Rate)
 }
 
-fn insufficiency(check: &ServiceCheck) -> Option<String> {
-    if check.status != CheckStatus::Insufficient {
-        return None;
-    }
-    status_words(check)
-}
-
 fn status_words(check: &ServiceCheck) -> Option<String> {
     Some(format!("{}: {}", check.program_name(), check.reason.as_ref()?))
 }
@@ -233,8 +300,10 @@ fn is_incomplete(check: &ServiceCheck) -> bool {
 #[cfg(test)]
 mod tests {
     use RolloutOutcome::{Fails, Passes, TooLittleData};
+    use flamestore_detect::{Method, Sufficiency};
 
     use super::*;
+    use crate::regressions::status::Examination;
 
     const CPU: &str = "process_cpu:cpu:nanoseconds:cpu:nanoseconds";
 
@@ -324,6 +393,95 @@ mod tests {
         };
         assert_eq!(result(&["production"]), "no regression was found for app in production");
         assert_eq!(result(&["production", "staging"]), "too little data: app in staging: idle");
+    }
+
+    /// Both `production` and `staging` have run version 2 from 1000 to 2000. A reason makes a check insufficient.
+    fn two_deployments(reasons: [Option<&str>; 2]) -> RegressionReport {
+        let mut report = RegressionReport::default();
+        for (name, reason) in ["production", "staging"].into_iter().zip(reasons) {
+            let selector = format!("{{env={name:?}}}");
+            let deployment = serde_json::json!({"labels": {"environment": name}, "name": name, "selector": selector});
+            let status = if reason.is_some() { "insufficient" } else { "examined" };
+            let check = serde_json::json!({
+                "service": "app", "deployment": deployment, "profileType": CPU, "status": status, "reason": reason,
+            });
+            let deploy = serde_json::json!({
+                "service": "app", "deployment": deployment, "version": "2", "versionLabel": "version",
+                "timeMs": 1000, "lastMs": 2000,
+            });
+            report.services.push(serde_json::from_value(check).unwrap());
+            report.deploys.push(serde_json::from_value(deploy).unwrap());
+        }
+        report
+    }
+
+    fn gate_of_version_2() -> RolloutGate {
+        RolloutGate { version: Some("2".into()), wants_outcome: true, ..RolloutGate::default() }
+    }
+
+    /// Returns the reason that an examination gives.
+    fn reason_of(sufficiency: Sufficiency) -> String {
+        let examination = Examination {
+            method: Method::Locks,
+            sufficiency,
+            young_step: None,
+            has_unread_profiles: false,
+            has_cut_stacks: false,
+            has_refused_profiles: false,
+            may_miss_leak: false,
+            assumes_restart: false,
+            has_more_episodes: false,
+            mixes_workloads: false,
+            mixes_deployments: false,
+            has_undivided_counts: false,
+            versions: 2,
+            load_change: None,
+            remarks: &[],
+        };
+        examination.outcome().reason.unwrap()
+    }
+
+    #[test]
+    fn a_version_fails_for_an_open_restart_that_began_while_it_ran() {
+        let outcome_with = |finding: Regression| {
+            let mut report = RegressionReport { regressions: vec![finding], ..two_deployments([None, None]) };
+            gate_of_version_2().complete(&mut report);
+            report.gate.unwrap().outcome
+        };
+        let restart = Regression { service: "app".into(), is_restart: true, since_ms: 1500, ..Regression::default() };
+        assert_eq!(outcome_with(restart.clone()), Fails);
+        assert_eq!(outcome_with(Regression { is_restart: false, ..restart.clone() }), Fails);
+        assert_eq!(outcome_with(Regression { since_ms: 500, ..restart.clone() }), Passes);
+        assert_eq!(outcome_with(Regression { since_ms: 2500, ..restart.clone() }), Passes);
+        assert_eq!(outcome_with(Regression { service: "mail".into(), ..restart.clone() }), Passes);
+        assert_eq!(outcome_with(Regression { state: RegressionState::Resolved, ..restart }), Passes);
+    }
+
+    #[test]
+    fn an_idle_deployment_does_not_block_a_judged_production() {
+        let idle = reason_of(Sufficiency::TooFewSamples);
+        let young = reason_of(Sufficiency::YoungDeploy);
+        let gate = gate_of_version_2();
+        let idle_staging = two_deployments([None, Some(idle.as_str())]);
+        let text = gate.judge(&idle_staging).text;
+        assert_eq!(text, "no regression was found for app in production; not judged: app in staging");
+        for reason in [idle.as_str(), young.as_str()] {
+            assert_eq!(gate.judge(&two_deployments([Some(reason), None])).outcome, TooLittleData);
+            assert_eq!(gate.judge(&two_deployments([Some(reason), Some(idle.as_str())])).outcome, TooLittleData);
+        }
+        let waiting = gate.judge(&two_deployments([None, Some(young.as_str())])).text;
+        let way_out = r#"to judge only app in production, add the labels {env="production"} to the selector"#;
+        assert_eq!(waiting, format!("too little data: app in staging: {young}; {way_out}"));
+    }
+
+    #[test]
+    fn a_new_deployment_blocks_only_if_it_is_a_production_or_got_the_version() {
+        let short = reason_of(Sufficiency::TooShort);
+        let new_staging = two_deployments([None, Some(short.as_str())]);
+        assert_eq!(RolloutGate::default().judge(&new_staging).outcome, Passes);
+        assert_eq!(gate_of_version_2().judge(&new_staging).outcome, TooLittleData);
+        let new_production = two_deployments([Some(short.as_str()), None]);
+        assert_eq!(RolloutGate::default().judge(&new_production).outcome, TooLittleData);
     }
 
     #[test]
