@@ -237,7 +237,7 @@ fn levels_of_pods_add_up_and_a_limit_reports_the_rest() {
     let pods = scene.ask(MEMORY, [0, 60], json!({"groupBy": ["pod"], "limit": 3}));
     assert_eq!((list(&pods["groups"]).len(), &pods["totalGroups"]), (3, &json!("10")));
     assert_eq!(summary(&pods["rest"], fields), [700.0, 100.0, 0.7, 1.0]);
-    assert_eq!(scene.ask(MEMORY, [600, 660], json!({"step": 15}))["total"], json!({"summary": {}}));
+    assert_eq!(scene.ask(MEMORY, [600, 660], json!({"step": 15}))["total"], json!({"summary": {"isSparse": true}}));
 }
 
 #[test]

@@ -98,7 +98,7 @@ fn totals(report: &Value) -> String {
 }
 
 #[test]
-fn the_leading_figure_and_the_condition_on_cost_have_the_true_change_of_each_kind_of_deploy() {
+fn the_leading_figure_and_the_conditions_have_the_true_change_of_each_kind_of_deploy() {
     let shop = Shop::with_pods(&[], &[]);
     // A digit is the number of pods in a minute, and `s` stands for two pods on standby.
     let histories = [
@@ -120,7 +120,9 @@ fn the_leading_figure_and_the_condition_on_cost_have_the_true_change_of_each_kin
             let error = 100.0 * lead["change"].as_f64().unwrap() - f64::from(percent);
             assert!(lead["basis"] == basis && error.abs() < 0.1, "{service}: {report}");
             let [cost, regression] = [0, 1].map(|index| &report["conditions"][index]);
-            assert_eq!([&cost["outcome"], &regression["outcome"]], [outcome; 2], "{service}: {report}");
+            // The condition on cost includes the load of an instance, which doubles with half of the pods.
+            let of_cost = if name == "earlier-scale-down" { "holds" } else { outcome };
+            assert_eq!([&cost["outcome"], &regression["outcome"]], [of_cost, outcome], "{service}: {report}");
         }
     }
 }
