@@ -51,7 +51,7 @@ fn check_go(modes: [(&str, &str); 2]) {
 }
 
 #[test]
-#[ignore = "needs LLVM and a C++ compiler"]
+#[ignore = "long: takes a minute; needs LLVM and a C++ compiler"]
 fn cpp_at_a_fixed_address_and_its_library_get_their_names() {
     if have(&[]) {
         check_program(&programs::cpp("shop-fixed"));

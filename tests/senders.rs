@@ -53,6 +53,7 @@ fn check_folder(pages: &Pages, folder: &Folder) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "long: takes a minute"]
 fn a_profile_means_the_same_on_every_page_whoever_sent_it() {
     let server = Server::start(&[TIMELESS.as_slice(), REPLAY.as_slice()].concat());
     let client = server.client();

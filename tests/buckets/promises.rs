@@ -20,7 +20,7 @@ async fn s3_provides_all_guarantees() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs Node.js"]
+#[ignore = "long: takes a minute; needs Node.js"]
 async fn azure_provides_all_guarantees() {
     let Some(server) = Azurite::start() else { return };
     let settings = azure::AzureSettings {

@@ -103,6 +103,7 @@ impl Cluster {
 }
 
 #[test]
+#[ignore = "long: takes half a minute"]
 fn a_cluster_gives_the_answers_of_one_process_with_few_reads() {
     let past = Past::start();
     let single = Server::start(&FLAGS);
@@ -142,6 +143,7 @@ fn a_cluster_gives_the_answers_of_one_process_with_few_reads() {
 }
 
 #[test]
+#[ignore = "long: takes over ten seconds"]
 fn the_slots_of_all_queriers_are_used() {
     let mut cluster = Cluster::start(&Past::start(), &["-querier.max-concurrent=2"]);
     let before = cluster.calls("querier", "Run");

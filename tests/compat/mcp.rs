@@ -9,7 +9,7 @@ use super::{number, sources, work};
 use crate::api::mcp::{deploy, has};
 
 #[test]
-#[ignore = "needs Python"]
+#[ignore = "long: takes half a minute; needs Python"]
 fn the_python_client_finds_the_slower_function_in_three_calls() {
     if !tools::python_has("mcp") {
         return;

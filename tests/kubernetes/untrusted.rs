@@ -29,7 +29,7 @@ fn misbehave(mut stream: TcpStream, elsewhere: &str, lines: &Sender<String>) {
 }
 
 #[test]
-#[ignore = "needs kube-apiserver, etcd, Helm, Go and the real time"]
+#[ignore = "long: takes over ten seconds; needs kube-apiserver, etcd, Helm and Go"]
 fn wrong_pods_are_named_and_harm_no_other() {
     let Some(api) = ApiServer::start(&["discovery.namespaces={shop}"]) else { return };
     // It is the proxy of the environment, and the target of a redirect.

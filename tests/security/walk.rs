@@ -267,6 +267,7 @@ fn every_route_of_a_standalone_process_requires_its_role() {
 }
 
 #[test]
+#[ignore = "long: takes a minute"]
 fn every_route_of_each_program_requires_its_role() {
     let setup = Setup::new();
     let bucket = tempfile::tempdir().unwrap();

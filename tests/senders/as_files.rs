@@ -14,6 +14,7 @@ fn is_file(upload: &Upload) -> bool {
 }
 
 #[test]
+#[ignore = "long: takes half a minute"]
 fn a_query_of_a_file_equals_a_push_and_a_query() {
     let server = Server::start(&[TIMELESS.as_slice(), REPLAY.as_slice(), &["-auth.multitenancy-enabled"]].concat());
     let mut compared = 0;

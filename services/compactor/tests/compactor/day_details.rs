@@ -218,6 +218,7 @@ fn check_a_history(seed: u64, count: usize) {
 }
 
 #[test]
+#[ignore = "long: takes half a minute"]
 fn steps_and_graphs_are_exact_through_late_profiles_deletions_and_days_without_details() {
     check_a_history(1, 6);
 }

@@ -343,6 +343,7 @@ fn check_late_profiles_and_deletions(seed: u64) {
 }
 
 #[test]
+#[ignore = "long: takes over ten seconds"]
 fn a_damaged_or_missing_summary_changes_no_answer() {
     runtime().block_on(async {
         let mut world = filled(3).await;

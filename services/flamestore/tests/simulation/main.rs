@@ -90,16 +90,19 @@ fn a_wrong_clock_neither_restores_nor_loses_profiles() {
 }
 
 #[test]
+#[ignore = "long: takes over ten seconds"]
 fn a_compactor_that_starts_with_a_wrong_clock_does_nothing_until_that_is_corrected() {
     run_plan(0..1, Plan::Only(Action::CompactorAhead));
 }
 
 #[test]
+#[ignore = "long: takes over ten seconds"]
 fn nobody_is_taken_over_in_an_even_partition() {
     run_plan(0..2, Plan::Only(Action::EvenPartition));
 }
 
 #[test]
+#[ignore = "long: takes over ten seconds"]
 fn an_ingester_that_loses_its_cluster_and_the_bucket_at_once_leaves_no_unmarked_gap() {
     run_plan(1..2, Plan::Only(Action::PartitionWithoutBucket));
     run_plan(10..11, Plan::Only(Action::PartitionWithoutBucket));

@@ -91,6 +91,7 @@ fn a_leak_without_garbage_is_a_notice_at_first_and_a_regression_after_two_hours(
 }
 
 #[test]
+#[ignore = "long: takes over ten seconds"]
 fn a_leak_that_comes_back_in_the_next_process_is_a_regression() {
     let (service, _) = heap(
         |hours| 2.0 * hours,

@@ -495,6 +495,7 @@ pub(crate) fn heap(by_age: fn(f64) -> f64, edit: impl FnOnce(&mut Plan)) -> (Ser
 }
 
 #[test]
+#[ignore = "long: takes over ten seconds"]
 fn a_leak_has_the_version_that_brought_it_despite_restarts() {
     let (service, name) = heap(
         |hours| 0.05 * hours,

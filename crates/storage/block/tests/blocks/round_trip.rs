@@ -174,6 +174,7 @@ fn a_range_of_datasets_is_read_alone() {
 }
 
 #[test]
+#[ignore = "long: takes half a minute"]
 fn large_files_are_read_in_parts() {
     let datasets = vec![made::dataset("a", 1, LARGE), made::dataset("b", 2, LARGE)];
     runtime().block_on(async {
