@@ -113,7 +113,7 @@ async function analyse(page: Page, service: string, from: number, length: number
   return attention(page).getByRole('link', { name: new RegExp(`^Slower ${service} `) });
 }
 
-test('each cause of a deploy is a row, and leads to frames that have lines', async ({ page, server }) => {
+test('the causes of a deploy share a row, and each leads to frames that have lines', async ({ page, server }) => {
   const at = T0 + DAY + 6 * HOUR;
   // Three pods of one core. The deploy moves all lines, and adds 1 and 0.5 cores to each pod.
   const before = 'serve (shop.py:3);work (shop.py:20) 9600\nserve (shop.py:4);tax (shop.py:30) 2400';
@@ -126,12 +126,11 @@ serve (shop.py:8);price (shop.py:50) 6000`;
   ];
   await send(server, times(3, pod));
   const rows = await analyse(page, 'two', at - HOUR, 2 * HOUR);
-  await expect(rows).toHaveText([
-    /two needs 150 % more CPU since.* cart/,
-    /two needs 150 % more CPU \(\+50 % from this cause\).* price/,
-  ]);
-  await rows.last().click();
-  await expect(page.locator('.finding-head .parts')).toHaveText(/\+50 % in price.*, \+100 % in other causes\.$/);
+  await expect(rows).toHaveText([/two needs 150 % more CPU since.* cart.* Also: price/]);
+  await rows.click();
+  const parts = page.locator('.finding-head .parts');
+  await parts.filter({ hasText: 'Also in this incident' }).getByRole('link').click();
+  await expect(parts.first()).toHaveText(/\+50 % in price.*, \+100 % in other causes\.$/);
   await expect(page.locator('.finding-head .cause')).toContainText('at shop.py:50');
   await openEvidence(page);
   await expect(await pointAt(page, 0.75, shares(page))).toContainText('2: 20 %');
