@@ -108,7 +108,7 @@ fn the_leading_figure_and_the_conditions_have_the_true_change_of_each_kind_of_de
         ("blue-green", "total", ["222", "  222"]),
         ("standby", "total", ["222ss", "  s22"]),
         ("earlier-scale-down", "total", ["4422", "    22"]),
-        ("later-scale-down", "total", ["33", "  4422"]),
+        ("later-scale-down", "total", ["333", "   444222"]),
     ];
     for (name, basis, versions) in histories {
         for (percent, outcome) in [(15, "holds"), (0, "passes")] {

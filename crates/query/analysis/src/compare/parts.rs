@@ -73,7 +73,7 @@ impl Session {
         // A side that is older than the maximum lookback has no parts.
         let Some(range) = side.range(&self.limits)? else { return Ok(Parts::default()) };
         let (series, period) = self.series_and_period(side.wanted.over(range).select).await?;
-        let labels = SideLabels::of(&series);
+        let labels = SideLabels::of(&series, &self.limits.deployment_labels);
         let [start_ms, end_ms] = limits_ms(range);
         let options = by_instance(&labels, range);
         let request = QuantitiesRequest { wanted: side.wanted.clone(), start_ms: side.start_ms, end_ms, options };

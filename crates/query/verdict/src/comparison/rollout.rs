@@ -24,7 +24,7 @@ use flamestore_flamegraph::quantity::{QuantityPoint, QuantitySeries, Summary};
 use flamestore_model::time::MINUTE_MS;
 
 /// A new pod may begin this long after the old one has ended. A scale-up five minutes after a rollout is no part of it.
-const MAX_REPLACEMENT_MS: i64 = 2 * MINUTE_MS;
+pub(super) const MAX_REPLACEMENT_MS: i64 = 2 * MINUTE_MS;
 /// Pods send at different times. So a version whose last profile is half a minute older than that of the side has not ended.
 pub(super) const MAX_PROFILE_MS: i64 = MINUTE_MS;
 /// A step is whole if it has this part of the instances. One in which the last of three pods starts halfway is not.

@@ -42,6 +42,8 @@ pub struct SideFacts {
 pub struct SideLabels {
     /// Empty if there are several.
     pub service: String,
+    /// The values of the labels of each of its deployments.
+    pub deployments: BTreeSet<Vec<String>>,
     /// The label that names its instances.
     pub instance: Option<String>,
     pub has_endpoints: bool,
@@ -59,11 +61,16 @@ pub struct Slice {
 }
 
 impl SideLabels {
-    pub fn of(series: &[LabelSet]) -> SideLabels {
+    pub fn of(series: &[LabelSet], deployment_labels: &[Vec<String>]) -> SideLabels {
+        let deployment = |labels: &LabelSet| {
+            let value = |group: &Vec<String>| group.iter().find_map(|name| value_of(labels, name)).map(str::to_owned);
+            Vec::from_iter(deployment_labels.iter().map(|group| value(group).unwrap_or_default()))
+        };
         let services = BTreeSet::from_iter(series.iter().filter_map(|labels| value_of(labels, SERVICE_NAME)));
         let runs = BTreeSet::from_iter(series.iter().map(|labels| value_of(labels, RUN_LABEL)));
         SideLabels {
             service: if services.len() == 1 { services.into_iter().collect() } else { String::new() },
+            deployments: series.iter().map(deployment).collect(),
             instance: instance_label(series, &[]),
             has_endpoints: has_endpoints(series),
             warm_up: warm_up(series),

@@ -14,6 +14,9 @@
 //!   time, because a leak may show only after the canary has been promoted.
 //! - Otherwise each counts outside of its [`rollout`]s. Each side then had the whole load.
 //!
+//! Two kinds of sides overlap without sharing a load. Versions in several deployments count outside of their rollout, because a
+//! busy cluster may get one first. Versions that ran in turns, as with a rollback, keep all their time.
+//!
 //! The figures, their noise and the causes all come from that time. Runs are never cut, because their parts do other work.
 
 use std::ops::Range;
@@ -24,7 +27,7 @@ use flamestore_model::meaning::is_waiting;
 use flamestore_model::time::MINUTE_MS;
 use flamestore_model::{ProfileType, QuantityKind};
 
-use super::rollout::{self, MAX_PROFILE_MS};
+use super::rollout::{self, MAX_PROFILE_MS, MAX_REPLACEMENT_MS};
 use super::side::SideFacts;
 use super::standby::{self, cost, time_of};
 use super::{are_concurrent, runs};
@@ -58,7 +61,9 @@ pub fn narrowed(
     }
     let Sides { before, after } = sides;
     let service = &before.facts.labels.service;
-    let share_load = select_other_instances && !service.is_empty() && *service == after.facts.labels.service;
+    let is_one_service = select_other_instances && !service.is_empty() && *service == after.facts.labels.service;
+    let is_one_deployment = before.facts.labels.deployments.union(&after.facts.labels.deployments).count() <= 1;
+    let share_load = is_one_service && is_one_deployment;
     let is_rate = QuantityKind::of(profile_type) == QuantityKind::Rate;
     let shows_load = is_rate && !is_waiting(profile_type);
     let serving = if share_load && shows_load {
@@ -70,10 +75,11 @@ pub fn narrowed(
     let min_ms = MIN_TIME_MS.max(before.quantities.longest_profile_ms).max(after.quantities.longest_profile_ms);
     let is_long_enough = |time: &Range<i64>| time.end - time.start >= min_ms;
     let concurrent = are_concurrent(serving.as_ref().map(|side| side.summary));
+    let ran_in_turns = before.pauses_beside(after) || after.pauses_beside(before);
     Sides::from_fn(|side| {
-        let time = if !concurrent {
+        let time = if !concurrent || (is_one_service && !is_one_deployment) {
             rollout::time_outside(&serving[side], sides[side].step_ms, sides[side].other_versions)
-        } else if share_load && is_rate {
+        } else if share_load && is_rate && !ran_in_turns {
             Some(shared_time(&serving, side))
         } else {
             None
@@ -113,6 +119,14 @@ impl WholeSide<'_> {
         standby::serving(&self.quantities.total, self.step_ms, &other.quantities.total)
     }
 
+    /// Returns whether it stopped and came back, and the other side ran in between.
+    fn pauses_beside(self, other: WholeSide<'_>) -> bool {
+        let other_ms = time_of(&other.quantities.total);
+        let steps = self.quantities.total.points.iter().filter(|step| step.instances > 0.0);
+        let mut gaps = steps.clone().zip(steps.skip(1)).map(|(last, next)| last.time_ms + self.step_ms..next.time_ms);
+        gaps.any(|gap| gap.end.min(other_ms.end) - gap.start.max(other_ms.start) > MAX_REPLACEMENT_MS)
+    }
+
     /// Moves those ends of the range at which `time` leaves out data. Returns `None` if it leaves out none.
     fn range_within(self, time: Range<i64>) -> Option<Range<i64>> {
         let whole = self.facts.range_ms.clone()?;
@@ -143,11 +157,21 @@ mod tests {
 
     /// Compares two versions in the minutes from -1 to 20.
     fn minutes(before: QuantitySeries, after: QuantitySeries, select_other_instances: bool) -> Minutes {
+        minutes_in(&["eu"], before, after, select_other_instances)
+    }
+
+    fn minutes_in(
+        clusters: &[&str],
+        before: QuantitySeries,
+        after: QuantitySeries,
+        select_other_instances: bool,
+    ) -> Minutes {
         let totals = Sides { before, after };
         let all = totals.clone().map(|total| Quantities { total, ..quantities(Default::default(), Vec::new()) });
         let facts = all.as_ref().map(|all| {
             let mut facts = SideFacts::new(-MINUTE_MS..20 * MINUTE_MS, Default::default(), None, all);
             facts.labels.service = "shop".to_owned();
+            facts.labels.deployments = clusters.iter().map(|cluster| vec![(*cluster).to_owned()]).collect();
             facts
         });
         let others = Sides { before: [totals.after], after: [totals.before] };
@@ -167,6 +191,18 @@ mod tests {
         assert_eq!(beside("     111", true), [Some(5..20), None]);
         assert_eq!(beside("  111", true), [Some(2..5), None], "a canary that was rolled back");
         assert_eq!(beside("     111", false), [None, None], "an endpoint that is new");
+    }
+
+    #[test]
+    fn a_version_that_is_rolled_back_is_no_canary() {
+        assert_eq!(minutes(digits("2222   2222"), digits("   22222"), true), [None, None]);
+    }
+
+    #[test]
+    fn versions_in_several_clusters_count_before_and_after_their_rollout() {
+        let in_turn = |clusters| minutes_in(clusters, digits("444222222"), digits("   222222444"), true);
+        assert_eq!(in_turn(&["eu", "us"]), [Some(-1..3), Some(9..20)]);
+        assert_eq!(in_turn(&["eu"]), [Some(3..20), Some(-1..9)]);
     }
 
     #[test]
