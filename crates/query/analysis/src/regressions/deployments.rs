@@ -8,7 +8,7 @@ use flamestore_model::time::MINUTE_MS;
 use flamestore_model::{Fault, LabelSet, value_of};
 use flamestore_report::regressions::RegressionKind;
 use flamestore_verdict::confined::instances::MAX_NAMED;
-use flamestore_verdict::regressions::deployments::{Placement, Siblings, alert_labels, combinations};
+use flamestore_verdict::regressions::deployments::{DeploymentScope, Siblings, alert_labels, combinations};
 
 use super::history::StoredHistory;
 
@@ -47,7 +47,7 @@ impl StoredHistory<'_> {
         Siblings::new(&self.subject.deployment, &self.session.limits.deployment_labels, series)
     }
 
-    fn narrow_to(&mut self, placement: Placement, series: Vec<LabelSet>) -> Vec<LabelSet> {
+    fn narrow_to(&mut self, placement: DeploymentScope, series: Vec<LabelSet>) -> Vec<LabelSet> {
         self.deployment = placement.deployment;
         self.is_part_of_another = placement.is_part_of_another;
         self.own_from_ms = placement.from_ms;

@@ -99,7 +99,7 @@ pub struct Siblings<'a> {
 }
 
 /// The series in which a deployment is examined.
-pub struct Placement {
+pub struct DeploymentScope {
     pub deployment: Deployment,
     /// They select it among the series of its service. A service with one deployment needs none.
     pub conditions: Vec<Matcher>,
@@ -124,7 +124,7 @@ impl<'a> Siblings<'a> {
     }
 
     /// Without timelines, the deployment has only the series with exactly its values.
-    pub fn place(&self, timelines: Option<&Quantities>) -> Placement {
+    pub fn place(&self, timelines: Option<&Quantities>) -> DeploymentScope {
         let Lineage { current, members, from_ms } = match timelines {
             Some(timelines) => Lineage::find(self.key, timelines, &self.groups),
             None => Lineage::alone(self.key),
@@ -133,7 +133,7 @@ impl<'a> Siblings<'a> {
             self.series.iter().partition(|set| members.contains(&key_of(set, &self.groups)));
         let conditions = self.conditions(&own, &others);
         let selector = (!conditions.is_empty()).then(|| Selector { matchers: conditions.clone() }.to_string());
-        Placement {
+        DeploymentScope {
             deployment: Deployment { selector, ..self.describe(&current, &others) },
             conditions,
             from_ms,
