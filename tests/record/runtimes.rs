@@ -123,6 +123,7 @@ fn a_jvm_is_recorded_from_its_first_method_and_leaves_no_file() {
         assert!(ran.status.success(), "{ran:?}");
         let (_, functions) = written(&dir);
         assert!(functions.contains("Brief.first"), "{functions}");
+        assert!(!functions.contains("[start-up]"), "{functions}");
         let printed = String::from_utf8(ran.stdout).unwrap();
         let [folder] = Vec::from_iter(printed.lines())[..] else { panic!("{printed}") };
         assert!(folder.starts_with("/tmp/flamestore-") && !fs::exists(folder).unwrap(), "{printed}");

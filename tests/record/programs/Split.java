@@ -18,14 +18,17 @@ public class Split {
     static void third() { spin(3); }
     static void fifth() { spin(2); }
 
+    static long processNanos() { return ProcessHandle.current().info().totalCpuDuration().get().toNanos(); }
+
     public static void main(String[] arguments) {
+        long start = processNanos();
         System.out.println("started");
         while (THREADS.getCurrentThreadCpuTime() < Double.parseDouble(arguments[0]) * 1e9) {
             half();
             third();
             fifth();
         }
-        System.out.println(ProcessHandle.current().info().totalCpuDuration().get().toNanos());
+        System.out.println(processNanos() - start);
         System.out.println(steps);
     }
 }

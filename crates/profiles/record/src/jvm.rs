@@ -93,12 +93,16 @@ impl FlightRecorder {
         name: String,
         was_ignored: &mut bool,
     ) -> Result<Self, Problem> {
-        // The main thread sets the flight recorder up. That time belongs to no method of the program.
+        // The main thread sets the flight recorder up. Its sampler starts last, just before the program.
         let is_sampling = || jvm.has_thread(|name| name.starts_with("JFR") && name.contains("Samp"));
         let is_ready = || jvm.handles_sigquit() && (is_sampling() || !recording.target.wants(ProfileKind::Cpu));
         wait_for(LAUNCH_TIMEOUT, || is_ready() || !jvm.process.is_alive());
         let mut account = Account::open(&recording, claim);
-        let start_up = Some(account.cut(false));
+        let before_program = account.cut(false);
+        // The set-up takes over a second of CPU time, in which a short program that is 50 % slower looks 20 % slower. Only the
+        // command itself is found so early that this time has none of its program.
+        let is_command = recording.tree.as_ref().is_some_and(|tree| tree.root == jvm.process);
+        let start_up = if is_command && is_sampling() { None } else { Some(before_program) };
         // A JVM that has ended has written its recording.
         if let Err(problem) = jvm.attach(was_ignored)
             && jvm.process.is_alive()
