@@ -154,6 +154,15 @@ fn a_harness_without_results_is_not_judged_by_its_wall_time() {
 }
 
 #[test]
+fn an_unknown_harness_is_refused_unless_its_work_is_fixed() {
+    let project = Project::new();
+    let [before, after] = ["echo parse x 900 ops/sec", "echo parse x 300 ops/sec"];
+    project.bench(&[before, after, GATE[0], GATE[1]]).failed(7, "add --same-work\n  parse x 900 ops/sec");
+    let answer = project.bench(&[before, after, "--same-work", "--max-time", "0", "-o", "json"]).json();
+    assert_eq!(answer["bench"]["rows"][0]["name"], "wall time");
+}
+
+#[test]
 fn a_command_that_fails_is_quoted_and_leaves_nothing() {
     let project = Project::new();
     let ran = project.bench(&["true", &format!("{LEAVES_PROCESSES}; echo no $((6 * 7)) >&2; exit 3")]);

@@ -40,6 +40,8 @@ use worktrees::Worktrees;
 
 const DEFAULT_MAX_TIME: Duration = Duration::from_secs(60);
 const DEFAULT_MAX_TIME_OF_GATE: Duration = Duration::from_secs(120);
+/// Without `--max-time`, a gate that would be undecided goes on until this time.
+const MAX_TIME_OF_NOISY_GATE: Duration = Duration::from_secs(300);
 /// Without `--max-time`, slow commands get this many runs. Fewer give a very wide interval.
 const RUNS_OF_SLOW_COMMANDS: u32 = 10;
 const EXAMPLES: &str = "Examples:
@@ -77,11 +79,16 @@ pub(crate) struct Bench {
     #[arg(long, value_name = "CONDITION", value_parser = GateCondition::parse)]
     fail_if: Vec<GateCondition>,
 
+    /// The commands do a fixed amount of work, although they look like a benchmark harness. Compare their whole times.
+    #[arg(long)]
+    same_work: bool,
+
     /// Runs of each side that do not count.
     #[arg(long, value_name = "RUNS", default_value_t = 1)]
     warmup: u32,
 
-    /// Start no further pair of timed runs after this time. Default: 1m, or 2m with --fail-if, but not before 10 pairs.
+    /// Start no further pair of timed runs after this time. Default: 1m, 2m with --fail-if, or 5m while that is undecided,
+    /// but not before 10 pairs.
     #[arg(long, value_name = "DURATION", value_parser = times::parse_duration)]
     max_time: Option<Duration>,
 
@@ -180,7 +187,7 @@ fn measure(args: &Bench, gate: &Gate<'_>, needs_profiles: bool, interrupt: &Inte
     let runner = Runner::new(Arc::new(SystemClock::default()), interrupt)?;
     let bar = progress::steps();
     let commands = [&args.before, args.after.as_ref().unwrap_or(&args.before)];
-    let mut sides = commands.map(|command| Side::new(command, args.run_timeout));
+    let mut sides = commands.map(|command| Side::new(command, args.run_timeout, args.same_work));
     let mut worktrees = None;
     if let Some(revision) = &args.against {
         bar.set_message("checking out");
@@ -220,18 +227,23 @@ fn repeat(
     runner: &Runner<'_>,
     bar: &ProgressBar,
 ) -> Result<Timings, Failure> {
-    let (max_time, min_runs) = match args.max_time {
-        Some(max_time) => (max_time, 1),
-        None if args.fail_if.is_empty() => (DEFAULT_MAX_TIME, RUNS_OF_SLOW_COMMANDS),
-        None => (DEFAULT_MAX_TIME_OF_GATE, RUNS_OF_SLOW_COMMANDS),
-    };
+    let min_runs = if args.max_time.is_some() { 1 } else { RUNS_OF_SLOW_COMMANDS };
     let clock: &dyn Clock = runner.clock();
     let started = clock.monotonic_nanos();
     bar.set_message("timing");
     let commands = if sides[0].command == sides[1].command { Commands::Equal } else { Commands::Different };
     let mut timings = Timings::new(side::in_turn(sides, 0, |side| side.time(runner))?, commands)?;
-    while !gate.is_certain(&timings) && (clock.since(started) < max_time || timings.runs < min_runs) {
+    while !gate.is_certain(&timings) {
         let spent = clock.since(started);
+        let max_time = match args.max_time {
+            Some(max_time) => max_time,
+            None if args.fail_if.is_empty() => DEFAULT_MAX_TIME,
+            None if spent >= DEFAULT_MAX_TIME_OF_GATE && gate.is_too_noisy(&timings) => MAX_TIME_OF_NOISY_GATE,
+            None => DEFAULT_MAX_TIME_OF_GATE,
+        };
+        if spent >= max_time && timings.runs >= min_runs {
+            break;
+        }
         let expected = max_time.max(spent * min_runs / timings.runs);
         progress::advance(bar, spent, expected, report::progress(&timings));
         timings.add(&side::in_turn(sides, timings.runs, |side| side.time(runner))?)?;

@@ -1,4 +1,4 @@
-//! Reads the results that `go test -bench`, JMH, pytest-benchmark and criterion print.
+//! Reads the results that `go test -bench`, JMH, pytest-benchmark and criterion print, and recognises those of other harnesses.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,6 +8,14 @@ const PYTEST_HEAD: &str = "Name (time in ";
 const PYTEST_COLUMNS: [&str; 3] = ["Mean", "Median", "Min"];
 /// Go, JMH and pytest-benchmark print these before their results.
 const HEADS: [&str; 3] = ["goarch: ", "# JMH version", PYTEST_HEAD];
+/// A speed is one of these for a unit of time, or the reverse.
+const ITERATIONS: [&str; 12] =
+    ["op", "ops", "operations", "i", "iter", "iters", "iteration", "iterations", "loop", "loops", "req", "requests"];
+/// The units of time that [`unit_nanos`] lacks.
+const LONG_TIME_UNITS: [&str; 6] = ["nsec", "usec", "msec", "sec", "second", "seconds"];
+/// The words of Google Benchmark, pyperf, Vitest, Catch2 and Divan, whose results have no unit of speed.
+const OTHER_HEADS: [&str; 5] =
+    ["time cpu iterations", "mean std dev", "hz min max", "name samples iterations", "fastest slowest median"];
 
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Benchmark {
@@ -57,6 +65,22 @@ pub(crate) fn is_started_by(command: &str) -> bool {
     let words = Vec::from_iter(command.split_whitespace().filter(|word| !word.starts_with(['+', '-'])));
     let is_criterion = words.windows(2).any(|it| it[0].ends_with("cargo") && it[1] == "bench") && !has(" --no-run");
     is_go || is_pytest || is_criterion
+}
+
+/// Returns the first line with a speed, such as `ops/sec` or `usec per loop`, or with the head of a table of speeds.
+pub(crate) fn line_with_speed(output: &str) -> Option<String> {
+    without_colours(output).lines().find(|line| has_speed(line)).map(str::to_owned)
+}
+
+fn has_speed(line: &str) -> bool {
+    let line = line.to_lowercase().replace('/', " per ");
+    let words = Vec::from_iter(line.split(|c: char| !c.is_alphabetic()).filter(|word| !word.is_empty()));
+    let is_time = |word: &str| unit_nanos(word).is_some() || LONG_TIME_UNITS.contains(&word);
+    let is_speed = |count: &str, time: &str| ITERATIONS.contains(&count) && is_time(time);
+    words.windows(3).any(|three| match three {
+        [first, "per", second] => is_speed(first, second) || is_speed(second, first),
+        _ => OTHER_HEADS.iter().any(|head| head.split(' ').eq(three.iter().copied())),
+    })
 }
 
 fn without_colours(text: &str) -> String {
@@ -282,6 +306,25 @@ mod tests {
         }
         for command in ["go test", "pytest", "pytest --benchmark-disable", "cargo bench --no-run"] {
             assert!(!is_started_by(command), "{command}");
+        }
+    }
+
+    #[test]
+    fn other_harnesses_are_recognised_by_their_speeds() {
+        for line in [
+            "parse x 1,204 ops/sec ±0.61% (92 runs sampled)",
+            "│ Task name │ Throughput avg (ops/s) │",
+            "parse      12.40 µs/iter",
+            "5000 loops, best of 5: 41.2 usec per loop",
+            "parse     1.204k (± 1.2%) i/s",
+            "Requests/sec:   7480.20",
+            "parse: Mean +- std dev: 41.2 us +- 0.3 us",
+            "Benchmark      Time      CPU   Iterations",
+        ] {
+            assert_eq!(line_with_speed(&format!("start\n\x1b[1m{line}\nend")).as_deref(), Some(line));
+        }
+        for line in ["4 passed in 0.26s", "1000 iterations in 2 s", "12 MB/s", "src/ops/sum.py", "I/O: 3 ms"] {
+            assert_eq!(line_with_speed(line), None);
         }
     }
 

@@ -185,8 +185,9 @@ pub(crate) fn run(connection: &Connection, args: &Record) -> Result<Exit, Failur
         say(&format!("the program has left processes in the background: record them with --pid {pid}"));
     }
 
-    let printed = launched.as_mut().and_then(|launched| launched.printed.take());
-    note.iteration_nanos = printed.map(printed::Printed::iteration_nanos).unwrap_or_default();
+    if let Some(printed) = launched.as_mut().and_then(|launched| launched.printed.take()) {
+        printed.add_to(&mut note);
+    }
 
     let status = finish(Arc::new(recorder), connection.timeout + args.interval, &mut signals);
     summary.lines().iter().for_each(|line| say(line));

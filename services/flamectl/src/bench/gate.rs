@@ -5,6 +5,7 @@ use flamestore_report::RowKind;
 use flamestore_report::condition::{GateCondition, JudgedChange, LimitUnit, What};
 use flamestore_report::gate::{ConditionOutcome, ConditionResult, Doubt, listed};
 
+use super::interval::Interval;
 use super::report::change_words;
 use super::timings::{Row, Timings};
 use crate::diff::SameWork;
@@ -13,6 +14,11 @@ use crate::failure::Failure;
 const NANOS: Measure = Measure::Time(1e-9);
 /// Without a condition, the runs end when each interval is this narrow, or narrower than its change.
 const PRECISE_WIDTH: f64 = 0.04;
+/// An interval may cross a limit by as much as that limit, but at most by this. Otherwise equal code needs four times the runs
+/// to pass a limit of 5 %.
+const MAX_TOLERANCE: f64 = 0.05;
+/// Fewer pairs end the runs only if the interval does not cross the limit at all.
+const MIN_PAIRS_FOR_TOLERANCE: usize = 10;
 const NOISE: Doubt = Doubt::new("noise", "the runs vary too much", "Raise --max-time, or use a quieter machine");
 const MISSING_BENCHMARK: Doubt = Doubt::new(
     "missing-benchmark",
@@ -34,11 +40,11 @@ struct Answer<'a> {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Certainty {
-    /// The interval has both the limit and 0.
+    /// The interval has 0, and crosses the limit by more than the tolerance.
     None,
     /// This answer counts when the time is up.
     Likely,
-    /// The whole interval is on one side of the limit.
+    /// The interval is on one side of the limit, or crosses it only within the tolerance.
     Certain,
 }
 
@@ -70,6 +76,11 @@ impl<'a> Gate<'a> {
         })
     }
 
+    /// Returns whether a condition would be undecided if the runs ended now, although more runs can decide it.
+    pub(super) fn is_too_noisy(&self, timings: &Timings) -> bool {
+        self.verdicts(timings, None).iter().any(|it| it.doubt == Some(NOISE))
+    }
+
     /// Without `profiles`, the conditions on them have no verdict.
     pub(super) fn verdicts(&self, timings: &Timings, profiles: Option<&SameWork>) -> Vec<ConditionResult> {
         let cause = profiles.and_then(first_cause);
@@ -97,12 +108,21 @@ fn answer<'a>(condition: &GateCondition, row: &'a Row) -> Answer<'a> {
         LimitUnit::Percent | LimitUnit::Points => condition.number / 100.0,
     };
     let holds = |change: f64| condition.is.holds(change, limit);
+    let is_tolerated = |interval| is_within_tolerance(row.pairs.change(), interval, limit);
     let certainty = match row.interval() {
         Some(interval) if holds(interval.low) == holds(interval.high) => Certainty::Certain,
-        Some(interval) if interval.excludes_zero() => Certainty::Likely,
+        Some(interval) if is_tolerated(interval) && row.pairs.count() >= MIN_PAIRS_FOR_TOLERANCE => Certainty::Certain,
+        Some(interval) if is_tolerated(interval) || interval.excludes_zero() => Certainty::Likely,
         _ => Certainty::None,
     };
     Answer { row, holds: holds(row.pairs.change()), certainty }
+}
+
+/// A change over a limit of 5 % needs an interval above 2.5 %, and a change within that limit an interval below 10 %. The first
+/// gets only half of the tolerance, because most changes of code leave the time equal, and must not fail.
+fn is_within_tolerance(change: f64, interval: Interval, limit: f64) -> bool {
+    let tolerance = limit.abs().min(MAX_TOLERANCE);
+    if change > limit { interval.low > limit - tolerance / 2.0 } else { interval.high < limit + tolerance }
 }
 
 /// Other programs disturb the CPU time less. It answers for an uncertain wall time, if the estimates of both agree.
@@ -179,6 +199,7 @@ mod tests {
         let gate = Gate::new(&conditions).unwrap();
         let result = gate.verdicts(&timings, None).remove(0);
         assert_eq!(result.doubt, (result.outcome == Undecided).then_some(NOISE));
+        assert_eq!(gate.is_too_noisy(&timings), result.outcome == Undecided);
         (result.outcome, gate.is_certain(&timings))
     }
 
@@ -186,16 +207,30 @@ mod tests {
         Run { wall: Duration::from_secs_f64(wall), cpu: Duration::from_secs_f64(cpu), benchmarks: Vec::new() }
     }
 
+    /// The interval reaches 1.78 times `noise` to each side of `mean`.
+    fn of(condition: &str, mean: f64, noise: f64) -> (ConditionOutcome, bool) {
+        judged(condition, &run_of(&[("a", 1e6)]), |sign| run_of(&[("a", 1e6 * (mean + sign * noise))]))
+    }
+
     #[test]
-    fn an_interval_with_both_the_limit_and_zero_is_undecided() {
-        let of = |condition, mean: f64, noise: f64| {
-            judged(condition, &run_of(&[("a", 1e6)]), |sign| run_of(&[("a", 1e6 * (mean + sign * noise))]))
-        };
+    fn an_interval_may_cross_the_limit_within_the_tolerance() {
+        // The intervals end at +7 % and +11 %.
+        assert_eq!(of("regression>5%", 1.0, 0.04), (Passes, true));
+        assert_eq!(of("regression>5%", 1.0, 0.06), (Undecided, false));
+        assert_eq!(of("regression>2%", 1.0, 0.04), (Undecided, false));
+        // They start at +3.4 % and +1.6 %.
+        assert_eq!(of("regression>5%", 1.06, 0.015), (Holds, true));
+        assert_eq!(of("regression>5%", 1.06, 0.025), (Holds, false));
+        // They end at +22 % and +28 %.
+        assert_eq!(of("regression>20%", 1.15, 0.04), (Passes, true));
+        assert_eq!(of("regression>20%", 1.15, 0.07), (Passes, false));
+    }
+
+    #[test]
+    fn a_wide_interval_with_both_the_limit_and_zero_is_undecided() {
         assert_eq!(of("regression>5%", 1.1, 0.01), (Holds, true));
         assert_eq!(of("regression>5%", 1.0, 0.01), (Passes, true));
         assert_eq!(of("regression>5%", 0.5, 0.1), (Passes, true));
-        assert_eq!(of("regression>5%", 1.06, 0.02), (Holds, false));
-        assert_eq!(of("regression>5%", 1.04, 0.02), (Passes, false));
         assert_eq!(of("regression>5%", 1.1, 0.2), (Undecided, false));
         assert_eq!(of("total<-10%", 0.5, 0.01), (Holds, true));
         assert_eq!([of("total>1ms", 2.2, 0.01).0, of("total>1ms", 1.8, 0.01).0], [Holds, Passes]);

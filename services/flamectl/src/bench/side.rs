@@ -18,11 +18,13 @@ pub(super) struct Side {
     /// Without it, the command runs in the current folder.
     pub(super) checkout: Option<Checkout>,
     timeout: Duration,
+    /// Whether the user has said that the command does not run for a fixed time.
+    has_fixed_work: bool,
 }
 
 impl Side {
-    pub(super) fn new(command: &str, timeout: Duration) -> Side {
-        Side { command: command.to_owned(), checkout: None, timeout }
+    pub(super) fn new(command: &str, timeout: Duration, has_fixed_work: bool) -> Side {
+        Side { command: command.to_owned(), checkout: None, timeout, has_fixed_work }
     }
 
     pub(super) fn name(&self) -> String {
@@ -38,17 +40,34 @@ impl Side {
     pub(super) fn time(&self, runner: &Runner<'_>) -> Result<Run, Failure> {
         let Finished { wall, cpu, output, .. } = self.run(runner, self.program(SHELL).args(["-c", &self.command]))?;
         let benchmarks = harness::read(&output);
-        if benchmarks.is_empty() && (harness::has_run(&output) || harness::is_started_by(&self.command)) {
-            let remedy = "Check its filter. If it does fixed work with another harness, start it from a script";
-            let message =
-                format!("{} has printed no time of a benchmark. {remedy}{}", self.what(), last_lines(&output));
-            return Err(Failure::nothing(message));
+        if benchmarks.is_empty() && !self.has_fixed_work {
+            self.refuse_harness(&output)?;
         }
         if !benchmarks.is_empty() && output.len() >= KEPT_BYTES {
             let message = format!("{} prints more than 8 MiB, so benchmarks may be missing", self.what());
             return Err(Failure::usage(message));
         }
         Ok(Run { wall, cpu, benchmarks })
+    }
+
+    /// A harness runs for a fixed time, so the time of its command would hide every change. That is an error, because a
+    /// job may let an undecided gate pass, and this one would be undecided every time.
+    fn refuse_harness(&self, output: &str) -> Result<(), Failure> {
+        let what = self.what();
+        if harness::has_run(output) || harness::is_started_by(&self.command) {
+            let remedy = "Check its filter, or add --same-work if it has a fixed number of iterations";
+            let message = format!("{what} has printed no time of a benchmark. {remedy}{}", last_lines(output));
+            return Err(Failure::nothing(message));
+        }
+        if let Some(line) = harness::line_with_speed(output) {
+            let message = format!(
+                "{what} cannot be judged, because it prints a speed, and so may run for a fixed time, in which slower code only \
+                 does fewer iterations. Give it a fixed number of iterations, and add --same-work{}",
+                last_lines(&line)
+            );
+            return Err(Failure::nothing(message));
+        }
+        Ok(())
     }
 
     pub(super) fn run(&self, runner: &Runner<'_>, command: &mut Command) -> Result<Finished, Failure> {

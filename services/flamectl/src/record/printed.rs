@@ -1,13 +1,15 @@
 //! Passes on the output of a benchmark tool, and reads the times of its iterations from it.
 
-use std::collections::BTreeMap;
 use std::io::{self, Read, Write};
 use std::process::ChildStdout;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::{self, JoinHandle};
 
+use flamestore_report::runs::RunKind;
+
 use super::{HELPERS_END, POLL};
 use crate::harness;
+use crate::run_note::RunNote;
 
 /// At least this much of the end of the output is kept.
 const KEPT_BYTES: usize = 4 << 20;
@@ -35,7 +37,7 @@ impl Printed {
     }
 
     /// Waits for the end of the output, unless a process in the background keeps it open.
-    pub(super) fn iteration_nanos(self) -> BTreeMap<String, f64> {
+    pub(super) fn add_to(self, note: &mut RunNote) {
         let lock = || self.kept.lock().unwrap_or_else(PoisonError::into_inner);
         for _ in 0..HELPERS_END.as_millis() / POLL.as_millis() {
             if self.copying.is_finished() {
@@ -45,8 +47,13 @@ impl Printed {
             drop(lock());
             thread::sleep(POLL);
         }
-        let benchmarks = harness::read(&String::from_utf8_lossy(&lock()));
-        benchmarks.into_iter().filter(|one| one.nanos.is_finite()).map(|one| (one.name, one.nanos)).collect()
+        let output = String::from_utf8_lossy(&lock()).into_owned();
+        let benchmarks = harness::read(&output);
+        if note.kind == RunKind::Whole && benchmarks.is_empty() && harness::line_with_speed(&output).is_some() {
+            note.kind = RunKind::FixedTime;
+        }
+        note.iteration_nanos =
+            benchmarks.into_iter().filter(|one| one.nanos.is_finite()).map(|one| (one.name, one.nanos)).collect();
     }
 }
 
