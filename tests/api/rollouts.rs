@@ -50,9 +50,10 @@ impl Shop {
                 if version == 2 && percent > 0 {
                     body += &format!("main;hash {}\n", samples * percent / 100);
                 }
+                let attempt = history[..minute].matches('.').count();
                 for pod in 0..count {
                     self.push(
-                        &format!("{service}.cpu%7Bversion={version},pod=p{version}-{pod}%7D"),
+                        &format!("{service}.cpu%7Bversion={version},pod=p{version}-{attempt}-{pod}%7D"),
                         minute as i64,
                         &body,
                     );
@@ -103,6 +104,7 @@ fn the_leading_figure_and_the_conditions_have_the_true_change_of_each_kind_of_de
     // A digit is the number of pods in a minute, and `s` stands for two pods on standby.
     let histories = [
         ("late-canary", "instance", ["22222", "   11"]),
+        ("second-canary", "instance", ["22222222", " 11..111"]),
         ("rolling", "total", ["221", "  122"]),
         ("surge", "total", ["22221", "   12222"]),
         ("blue-green", "total", ["222", "  222"]),
@@ -123,6 +125,36 @@ fn the_leading_figure_and_the_conditions_have_the_true_change_of_each_kind_of_de
             // The condition on cost includes the load of an instance, which doubles with half of the pods.
             let of_cost = if name == "earlier-scale-down" { "holds" } else { outcome };
             assert_eq!([&cost["outcome"], &regression["outcome"]], [of_cost, outcome], "{service}: {report}");
+        }
+    }
+}
+
+#[test]
+fn a_version_that_comes_back_has_its_true_change() {
+    let shop = Shop::with_pods(&[], &[]);
+    // After a `.`, the pods have new names. Alone, each version has two pods, and version 1 needs 1 core in each.
+    let histories = [
+        ("at-once", ["222..22", "   22"]),
+        ("overlap", ["2222..222", "   2222"]),
+        ("rolling", ["221..12", "  1221"]),
+        ("same-names", ["2222  222", "   2222"]),
+        ("standby", ["222ss2222", "  s22ss"]),
+        ("second-attempt", ["222..2222", "  2222..2222"]),
+    ];
+    for (name, versions) in histories {
+        for (percent, outcome) in [(15, "holds"), (0, "passes")] {
+            let service = format!("{name}-{percent}");
+            shop.push_history(&service, versions, percent);
+            let side = |version: u32, until| shop.side_of(&service, &format!(r#",version="{version}""#), -5..until);
+            // The shorter baseline ends before the rollback.
+            for until in [15, 5] {
+                let report = shop.compare(side(1, until), side(2, 15));
+                for figure in ["change", "totalChange"] {
+                    let error = report[figure].as_f64().map(|change| 100.0 * change - f64::from(percent));
+                    assert!(error.is_some_and(|it| it.abs() < 0.5), "{figure} of {service} until {until}: {report}");
+                }
+                assert_eq!(report["conditions"][0]["outcome"], outcome, "{service} until {until}: {report}");
+            }
         }
     }
 }

@@ -11,6 +11,7 @@
 //! Before it reads the stacks, the caller asks [`time`] which part of each range counts. After [`report`], the caller reads the endpoints of the causes, and [`requests`] corrects the report with them.
 
 pub mod benchmarks;
+mod periods;
 pub mod requests;
 mod rollout;
 pub mod runs;

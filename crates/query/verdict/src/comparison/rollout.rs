@@ -24,7 +24,7 @@ use flamestore_flamegraph::quantity::{QuantityPoint, QuantitySeries, Summary};
 use flamestore_model::time::MINUTE_MS;
 
 /// A new pod may begin this long after the old one has ended. A scale-up five minutes after a rollout is no part of it.
-pub(super) const MAX_REPLACEMENT_MS: i64 = 2 * MINUTE_MS;
+const MAX_REPLACEMENT_MS: i64 = 2 * MINUTE_MS;
 /// Pods send at different times. So a version whose last profile is half a minute older than that of the side has not ended.
 pub(super) const MAX_PROFILE_MS: i64 = MINUTE_MS;
 /// A step is whole if it has this part of the instances. One in which the last of three pods starts halfway is not.
@@ -35,7 +35,8 @@ const MIN_PART_OF_INSTANCES: f64 = 0.5;
 /// below 1, because no version has a pod while it starts.
 const MIN_PART_OF_LACKING: f64 = 0.5;
 
-/// Returns the time of a side between its rollouts, or `None` if it has no rollout. `other_versions` are those of the same service.
+/// Returns the time of a side between its rollouts, or `None` if it has no rollout. `other_versions` are the periods of the
+/// other versions of its service.
 pub(super) fn time_outside(
     side: &QuantitySeries,
     step_ms: i64,

@@ -1,4 +1,4 @@
-//! Removes the time in which a version ran without load, before and after the switch of a blue/green deploy.
+//! Finds the time in which a version ran without load: before and after the switch of a blue/green deploy, or until its rollback.
 //!
 //! ```text
 //! minute            1  2  3  4  5  6  7  8
@@ -6,7 +6,7 @@
 //! load of green           0  0  9  9  9  9     serves in minutes 5 to 8
 //! ```
 //!
-//! A side stands by at one of its ends if its instances cost far less than those of the other side at that time, and far less than
+//! A side stands by if its instances cost far less than those of the other side at that time, and far less than
 //! in its own remaining time. So a baseline beside a canary that costs ten times as much does not.
 
 use std::ops::Range;
@@ -16,8 +16,12 @@ use flamestore_flamegraph::quantity::{QuantityPoint, QuantitySeries};
 /// An instance on standby costs less than this part of one that serves. One that has lost half of its load to new pods costs more.
 const MAX_STANDBY_COST: f64 = 0.25;
 
-/// Returns the side without its time on standby. Only the first and the last time of its summary are adjusted.
-pub(super) fn serving(side: &QuantitySeries, step_ms: i64, other: &QuantitySeries) -> QuantitySeries {
+/// Returns a period without its time on standby at both ends. Only the first and the last time of its summary are adjusted.
+pub(super) fn serving(period: &QuantitySeries, step_ms: i64, of_other_side: &[QuantitySeries]) -> QuantitySeries {
+    of_other_side.iter().fold(period.clone(), |rest, other| serving_beside(&rest, step_ms, other))
+}
+
+fn serving_beside(side: &QuantitySeries, step_ms: i64, other: &QuantitySeries) -> QuantitySeries {
     let mut steps = side.points.as_slice();
     let mut summary = side.summary;
     if let Some(last_idle) = steps.iter().rposition(|step| is_idle(step, other)) {
@@ -35,6 +39,18 @@ pub(super) fn serving(side: &QuantitySeries, step_ms: i64, other: &QuantitySerie
         }
     }
     QuantitySeries { labels: Vec::new(), summary, points: steps.to_vec() }
+}
+
+/// Returns the time on standby between two times in which the side served. Pods that stop, and soon come back under their old
+/// names, can look the same.
+pub(super) fn pause_ms(side: &QuantitySeries, other: &QuantitySeries) -> Option<Range<i64>> {
+    let first_idle = side.points.iter().position(|step| is_idle(step, other))?;
+    let last_idle = side.points.iter().rposition(|step| is_idle(step, other))?;
+    let earlier = &side.points[..first_idle];
+    let idle = &side.points[first_idle..=last_idle];
+    let later = &side.points[last_idle + 1..];
+    let end_ms = later.first()?.time_ms;
+    (is_standby(idle, earlier, other) && is_standby(idle, later, other)).then_some(idle[0].time_ms..end_ms)
 }
 
 fn is_idle(step: &QuantityPoint, other: &QuantitySeries) -> bool {

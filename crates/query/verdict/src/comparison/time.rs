@@ -8,14 +8,15 @@
 //! a canary, +15 %                        0.92 0.92
 //! ```
 //!
-//! So two selections of one service are compared at times of equal load. Their time on [`standby`] is removed, and then:
+//! So two selections of one service are compared at times of equal load. Each counts in one of its [`periods`], without its time on
+//! [`standby`]. Then:
 //!
 //! - If they are concurrent, both count while both ran. Each instance then had the same load. A level keeps all its
 //!   time, because a leak may show only after the canary has been promoted.
 //! - Otherwise each counts outside of its [`rollout`]s. Each side then had the whole load.
 //!
-//! Two kinds of sides overlap without sharing a load. Versions in several deployments count outside of their rollout, because a
-//! busy cluster may get one first. Versions that ran in turns, as with a rollback, keep all their time.
+//! Versions in several deployments overlap without sharing a load. They count outside of their rollout, because a busy cluster may
+//! get one first.
 //!
 //! The figures, their noise and the causes all come from that time. Runs are never cut, because their parts do other work.
 
@@ -27,10 +28,10 @@ use flamestore_model::meaning::is_waiting;
 use flamestore_model::time::MINUTE_MS;
 use flamestore_model::{ProfileType, QuantityKind};
 
-use super::rollout::{self, MAX_PROFILE_MS, MAX_REPLACEMENT_MS};
+use super::rollout::{self, MAX_PROFILE_MS};
 use super::side::SideFacts;
 use super::standby::{self, cost, time_of};
-use super::{are_concurrent, runs};
+use super::{are_concurrent, periods, runs};
 
 /// Less time, such as the few seconds between two rollouts, cannot stand for a side.
 const MIN_TIME_MS: i64 = MINUTE_MS;
@@ -65,21 +66,27 @@ pub fn narrowed(
     let is_one_deployment = before.facts.labels.deployments.union(&after.facts.labels.deployments).count() <= 1;
     let share_load = is_one_service && is_one_deployment;
     let is_rate = QuantityKind::of(profile_type) == QuantityKind::Rate;
-    let shows_load = is_rate && !is_waiting(profile_type);
-    let serving = if share_load && shows_load {
-        Sides { before: before.serving_beside(after), after: after.serving_beside(before) }
+    let may_stand_by = share_load && is_rate && !is_waiting(profile_type);
+    let others = Sides { before: after, after: before };
+    let own_periods =
+        Sides::from_fn(|side| sides[side].periods(share_load.then_some(&others[side].quantities.total), may_stand_by));
+    let Some(compared) = periods::compared(own_periods.as_ref().map(Vec::as_slice)) else { return Sides::default() };
+    let serving = if may_stand_by {
+        Sides {
+            before: standby::serving(compared.before, before.step_ms, &own_periods.after),
+            after: standby::serving(compared.after, after.step_ms, &own_periods.before),
+        }
     } else {
-        sides.map(|side| side.quantities.total.clone())
+        compared.map(QuantitySeries::clone)
     };
     // The stacks of a profile count at its start, so a shorter time may have none.
     let min_ms = MIN_TIME_MS.max(before.quantities.longest_profile_ms).max(after.quantities.longest_profile_ms);
     let is_long_enough = |time: &Range<i64>| time.end - time.start >= min_ms;
     let concurrent = are_concurrent(serving.as_ref().map(|side| side.summary));
-    let ran_in_turns = before.pauses_beside(after) || after.pauses_beside(before);
     Sides::from_fn(|side| {
         let time = if !concurrent || (is_one_service && !is_one_deployment) {
-            rollout::time_outside(&serving[side], sides[side].step_ms, sides[side].other_versions)
-        } else if share_load && is_rate && !ran_in_turns {
+            rollout::time_outside(&serving[side], sides[side].step_ms, &sides[side].other_periods(may_stand_by))
+        } else if share_load && is_rate {
             Some(shared_time(&serving, side))
         } else {
             None
@@ -115,16 +122,24 @@ fn shared_time(sides: &Sides<QuantitySeries>, side: Side) -> Range<i64> {
 }
 
 impl WholeSide<'_> {
-    fn serving_beside(self, other: WholeSide<'_>) -> QuantitySeries {
-        standby::serving(&self.quantities.total, self.step_ms, &other.quantities.total)
+    /// `other_side` is set if it shares the load.
+    fn periods(self, other_side: Option<&QuantitySeries>, may_stand_by: bool) -> Vec<QuantitySeries> {
+        let own = &self.quantities.total;
+        let standby_ms = if may_stand_by { other_side.and_then(|other| standby::pause_ms(own, other)) } else { None };
+        let mut others = Vec::from_iter(self.other_versions);
+        others.extend(other_side);
+        periods::split(own, self.step_ms, standby_ms, &others)
     }
 
-    /// Returns whether it stopped and came back, and the other side ran in between.
-    fn pauses_beside(self, other: WholeSide<'_>) -> bool {
-        let other_ms = time_of(&other.quantities.total);
-        let steps = self.quantities.total.points.iter().filter(|step| step.instances > 0.0);
-        let mut gaps = steps.clone().zip(steps.skip(1)).map(|(last, next)| last.time_ms + self.step_ms..next.time_ms);
-        gaps.any(|gap| gap.end.min(other_ms.end) - gap.start.max(other_ms.start) > MAX_REPLACEMENT_MS)
+    /// Returns the periods of all other versions.
+    fn other_periods(self, may_stand_by: bool) -> Vec<QuantitySeries> {
+        let own = &self.quantities.total;
+        let mut all = Vec::new();
+        for version in self.other_versions {
+            let standby_ms = if may_stand_by { standby::pause_ms(version, own) } else { None };
+            all.extend(periods::split(version, self.step_ms, standby_ms, &[own]));
+        }
+        all
     }
 
     /// Moves those ends of the range at which `time` leaves out data. Returns `None` if it leaves out none.
@@ -194,8 +209,32 @@ mod tests {
     }
 
     #[test]
-    fn a_version_that_is_rolled_back_is_no_canary() {
-        assert_eq!(minutes(digits("2222   2222"), digits("   22222"), true), [None, None]);
+    fn a_version_that_comes_back_counts_in_its_longest_period() {
+        let in_turns = |old, new| minutes(digits(old), digits(new), true);
+        assert_eq!(in_turns("2222   222", "    222"), [Some(-1..4), None], "all pods at once");
+        assert_eq!(in_turns("2222   222", "   22222"), [Some(-1..3), Some(4..7)], "pods that overlap");
+        assert_eq!(in_turns("321   123333", " 1233321"), [Some(8..20), Some(3..6)], "one pod after the other");
+        assert_eq!(in_turns("222  2222", "  2222  2222"), [Some(6..8), Some(9..20)], "a second attempt");
+        assert_eq!(in_turns("222222    22", "     2222222"), [Some(-1..5), Some(6..10)], "a rollback under way");
+    }
+
+    #[test]
+    fn a_canary_counts_beside_the_period_of_its_baseline() {
+        assert_eq!(minutes(digits("444444444"), digits(" 11  111"), true), [Some(5..8), Some(5..20)], "tried twice");
+        let old = digits("44444   4444");
+        let canary = digits("          11");
+        let third = digits("     444");
+        let others = [&third];
+        let periods = Sides { before: &old, after: &canary }.map(|it| periods::split(it, MINUTE_MS, None, &others));
+        let compared = periods::compared(periods.as_ref().map(Vec::as_slice)).unwrap();
+        assert_eq!(time_of(compared.before), 8 * MINUTE_MS..12 * MINUTE_MS, "after the rollback of a third version");
+    }
+
+    #[test]
+    fn pods_that_stand_by_until_a_rollback_do_not_count() {
+        let blue = version("44444444444", "99911199999");
+        let green = version("  444444", "199911");
+        assert_eq!(minutes(blue, green, true), [Some(8..20), Some(3..6)]);
     }
 
     #[test]
