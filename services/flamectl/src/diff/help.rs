@@ -7,7 +7,8 @@ Conditions of --fail-if:
                              and ignores noise and code that was renamed or inlined. It is one of three:
 
     slower>N%      the slower functions together add more than N % to the cost of the baseline. Load does not count.
-    cost>N%        the cost of an instance grew by more than N % and beyond noise, also if load is the reason
+    cost>N%        the cost of an instance grew by more than N % and beyond noise, also if load is the reason.
+                   With more instances, it is also true if the total did, and slower>N% is true
     regression>N%  slower>N% is true, or the sides ran at the same time and cost>N% is true
 
 With counts of requests, a busier endpoint is not slower, and regression>N% includes a growth of all requests from 20 %.

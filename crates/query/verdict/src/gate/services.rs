@@ -2,7 +2,7 @@
 //!
 //! - `slower` tests what the slower functions add together, at equal load.
 //! - `cost` tests the change of the cost of an instance, if it is beyond noise, or as far as the total confirms it. Load
-//!   counts too.
+//!   counts too. If more instances have absorbed a growth, it tests the total, as far as slower functions explain that.
 //! - `regression` tests the same as `slower`. If the sides had the same load, it tests the larger of the two.
 //!
 //! Counts of requests can show that all requests cost more than the slower functions explain. For `regression`:
@@ -41,7 +41,7 @@ struct Growth {
 pub(super) fn judge(condition: &GateCondition, finding: JudgedChange, report: &Report) -> ConditionResult {
     match finding {
         JudgedChange::Slower => decide(condition, growth_of_functions(report)),
-        JudgedChange::Cost => decide(condition, growth_of_cost(report)),
+        JudgedChange::Cost => judge_cost(condition, report),
         JudgedChange::Regression => judge_regression(condition, report),
     }
 }
@@ -56,6 +56,28 @@ fn decide(condition: &GateCondition, growth: Growth) -> ConditionResult {
         results::holds(condition, growth.found, growth.text)
     } else {
         results::passes(condition, growth.text)
+    }
+}
+
+/// The total leads the answer, so a result that passes says why a total over the limit does not count.
+fn judge_cost(condition: &GateCondition, report: &Report) -> ConditionResult {
+    let growth = growth_of_cost(report);
+    let (Some(instance), Some(total), Some(noise)) = (report.change, report.total_change, report.total_noise) else {
+        return decide(condition, growth);
+    };
+    let has_more_instances = 100.0 * (total - instance) > ROUNDING_PERCENT;
+    let is_only_total_over = condition.holds(100.0 * total) && !condition.holds(growth.percent);
+    if !(condition.is_upper_limit() && has_more_instances && is_only_total_over) {
+        return decide(condition, growth);
+    }
+    let total_words = figures::change_words(Basis::Total, total);
+    if total <= noise {
+        results::passes(condition, format!("{}; {total_words} is within noise", growth.text))
+    } else if condition.holds(slower_percent(report)) {
+        results::holds(condition, growth.found, format!("{total_words} in more instances; {}", growth.text))
+    } else {
+        let why = "does not count, because the further instances may serve more load";
+        results::passes(condition, format!("{}; {total_words} {why}", growth.text))
     }
 }
 
@@ -213,13 +235,27 @@ mod tests {
     #[test]
     fn the_total_only_confirms_the_cost_of_an_instance() {
         let cost = |change: f64, noise: f64, total: f64| {
-            let totals = Report { total_change: Some(total), total_noise: Some(0.01), ..service() };
+            let totals = Report { total_change: Some(total), total_noise: Some(0.01), rows: Vec::new(), ..service() };
             result("cost>5%", &Report { change: Some(change), noise, ..totals }).outcome
         };
         assert_eq!(cost(0.15, 0.4, 0.15), Holds, "a scale-down within a side");
         assert_eq!(cost(0.5, 0.6, 0.0), Passes, "the same with equal code");
         assert_eq!(cost(0.15, 0.01, 0.035), Holds, "nine pods in place of ten, at the same load of each");
         assert_eq!(cost(0.06, 0.1, 1.1), Passes, "twice the pods for twice the load");
+    }
+
+    #[test]
+    fn a_growth_that_more_instances_absorb_counts_if_slower_functions_explain_it() {
+        // Each instance costs as much as before, and the function adds 20 %.
+        let scaled = Report { change: Some(0.0), total_change: Some(0.2), total_noise: Some(0.01), ..service() };
+        assert_eq!(["cost>19%", "cost>21%"].map(|text| result(text, &scaled).outcome), [Holds, Passes]);
+        for (report, why) in [
+            (Report { rows: Vec::new(), ..scaled.clone() }, "; total +20.0% does not count, because"),
+            (Report { total_noise: Some(0.3), ..scaled }, "; total +20.0% is within noise"),
+        ] {
+            let passed = result("cost>5%", &report);
+            assert!(passed.outcome == Passes && passed.text.contains(why), "{passed:?}");
+        }
     }
 
     #[test]
