@@ -8,10 +8,9 @@
 //! pods of new              1  2  3  3  3    measured in minutes 6 to 8, and not as 2.4 pods
 //! ```
 //!
-//! - A *predecessor* ran when the side began, and has ended. The side counts after that end, once it has as many instances as
-//!   around it.
-//! - A *successor* began later, and ran when the side ended. The side counts before that start, while it has as many instances
-//!   as around it.
+//! - A *predecessor* ran when the side began, and has ended. The side counts after that end, once it is whole.
+//! - A *successor* began later, and ran when the side ended. The side counts before that start, while it is whole.
+//! - A side is *whole* if it has the most instances that it has within two minutes of that end or start.
 //!
 //! So the minutes of a surge or a blue/green deploy are left out too, in which a version has all its pods but not all the load.
 //!
