@@ -2676,7 +2676,7 @@ components:
         callerFile: { type: string, description: "The same for `caller`." }
         cause: { type: string, description: "The own code and its work, such as `main.save spends the extra time in xml.Encode`." }
         changed: { type: string, description: "`changes` in words, such as `go-yaml 1.9.2 → 1.9.5, revision v1 → v2`." }
-        changes: { type: array, items: { $ref: "#/components/schemas/ObservedChange" }, description: "The libraries, runtimes, labels and revisions that [differ](findings.md#what-changed) between its sides." }
+        changes: { type: array, items: { $ref: "#/components/schemas/ObservedChange" }, description: "The libraries, runtimes, labels and revisions that [differ](findings.md#listed-changes) between its sides." }
         comparison: { $ref: "#/components/schemas/QueryWindow" }
         container: { type: string, description: "The container, if the service has several. Each is examined alone." }
         cost: { type: number, description: "The increase of this cause alone, in all affected instances together." }
@@ -2913,7 +2913,7 @@ components:
         callerFile: { type: string, description: "The same for `caller`." }
         cause: { type: string, description: "The own code and its work, such as `main.save spends the extra time in xml.Encode`." }
         changed: { type: string, description: "`changes` in words, such as `go-yaml 1.9.2 → 1.9.5, revision v1 → v2`." }
-        changes: { type: array, items: { $ref: "#/components/schemas/ObservedChange" }, description: "The libraries, runtimes, labels and revisions that [differ](findings.md#what-changed) between its sides." }
+        changes: { type: array, items: { $ref: "#/components/schemas/ObservedChange" }, description: "The libraries, runtimes, labels and revisions that [differ](findings.md#listed-changes) between its sides." }
         comparison: { $ref: "#/components/schemas/QueryWindow" }
         confirmedAtMs: { type: integer, format: int64, description: "The last time at which profiles showed the regression." }
         container: { type: string, description: "The container, if the service has several. Each is examined alone." }

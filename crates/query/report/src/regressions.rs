@@ -228,7 +228,7 @@ pub struct Regression {
     /// The regression came with the replacement of all instances, without a new version. Its `kind` is `deploy`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_restart: bool,
-    /// The libraries, runtimes, labels and revisions that [differ](findings.md#what-changed) between its sides.
+    /// The libraries, runtimes, labels and revisions that [differ](findings.md#listed-changes) between its sides.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub changes: Vec<ObservedChange>,
     /// `changes` in words, such as `go-yaml 1.9.2 → 1.9.5, revision v1 → v2`.

@@ -890,7 +890,7 @@ export interface Regression {
   cause?: string;
   /** `changes` in words, such as `go-yaml 1.9.2 → 1.9.5, revision v1 → v2`. */
   changed?: string;
-  /** The libraries, runtimes, labels and revisions that [differ](findings.md#what-changed) between its sides. */
+  /** The libraries, runtimes, labels and revisions that [differ](findings.md#listed-changes) between its sides. */
   changes?: ObservedChange[];
   comparison: QueryWindow;
   /** The container, if the service has several. Each is examined alone. */
@@ -1260,7 +1260,7 @@ export interface TrackedRegression {
   cause?: string;
   /** `changes` in words, such as `go-yaml 1.9.2 → 1.9.5, revision v1 → v2`. */
   changed?: string;
-  /** The libraries, runtimes, labels and revisions that [differ](findings.md#what-changed) between its sides. */
+  /** The libraries, runtimes, labels and revisions that [differ](findings.md#listed-changes) between its sides. */
   changes?: ObservedChange[];
   comparison: QueryWindow;
   /** The last time at which profiles showed the regression. */
