@@ -11,6 +11,7 @@
 //! | `Waiting` | a function waits much longer than in the window before ([`waiting`]) |
 //! | `Growth` | the level of the mean or the largest instance has grown ([`growth`]) |
 
+mod checkpoints;
 mod growth;
 mod remembered;
 mod restarts;

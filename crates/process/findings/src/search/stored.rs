@@ -59,15 +59,11 @@ fn add_missed(mut stored: Vec<Regression>, request: &RegressionRequest, report: 
     report.sort();
 }
 
-/// A narrow selector can leave only one container or workload, which its check then does not name.
 fn was_examined(finding: &Regression, report: &RegressionReport) -> bool {
-    let agree = |a: &Option<String>, b: &Option<String>| a.is_none() || b.is_none() || a == b;
-    report.services.iter().chain(&report.notice_services).any(|check: &ServiceCheck| {
-        check.service == finding.service
-            && check.profile_type == finding.profile_type
-            && agree(&check.container, &finding.container)
-            && agree(&check.workload, &finding.workload)
-            && check.deployment.may_be(&finding.deployment)
+    report.services.iter().chain(&report.notice_services).any(|check| {
+        let ServiceCheck { service, workload, container, deployment, .. } = check;
+        check.profile_type == finding.profile_type
+            && finding.may_be_of_program(service, workload.as_deref(), container.as_deref(), deployment)
     })
 }
 

@@ -1,18 +1,19 @@
-//! Compares the instances after a [restart](crate::deploys::replacements) with those before it, at the ages at which a
-//! new version is compared.
+//! Compares the instances after a [restart](crate::deploys::replacements) with those before it, at the
+//! [checkpoints](super::checkpoints). Only the latest restart is remembered.
 //!
-//! The timeline of a call has about 20 minutes. A slower rollout is not seen here, and is left to the usual shares.
+//! Each run of the pre-check reads about 20 minutes, and sees a restart only if its whole rollout lies within them. If a slower
+//! rollout makes a function slower, [`shares`](super::shares) notices that later.
 
+use flamestore_compare::Sides;
 use flamestore_model::time::HOUR_MS;
 use serde::{Deserialize, Serialize};
 
-use super::versions::{CHECKPOINTS, may_have_slower_function};
+use super::checkpoints::DueCheckpoint;
 use crate::canary;
 use crate::deploys::MIN_AGE_MS;
 use crate::deploys::replacements::{has_turnover, replacements};
 use crate::fleet::Fleet;
 use crate::history::{History, HistoryScope, ValueMeaning};
-use crate::reader::shares_of_all;
 use crate::window::SIDE_MS;
 
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -37,20 +38,23 @@ impl RestartCheck {
         until_ms: i64,
     ) -> Result<bool, H::Error> {
         self.note_restart(history, fleet).await?;
-        let reached = CHECKPOINTS.iter().filter(|it| self.restarted_ms + it.age_ms <= until_ms).count();
-        if self.restarted_ms == 0 || reached <= self.passed {
+        if self.restarted_ms == 0 {
             return Ok(false);
         }
-        self.passed = reached;
+        let Some(due) = DueCheckpoint::at(until_ms - self.restarted_ms, self.passed) else { return Ok(false) };
+        self.passed = due.number;
         let before = HistoryScope::all(self.restarted_ms - HOUR_MS, self.restarted_ms);
         let after = HistoryScope::all(self.restarted_ms, until_ms);
-        let [before, after] = &shares_of_all(history, measure, &[before, after]).await?[..] else { return Ok(false) };
+        let Some(has_slower_function) = due.compare(history, measure, min_change, Sides { before, after }).await?
+        else {
+            return Ok(false);
+        };
         let cost = fleet.load(&fleet.whole, until_ms - MIN_AGE_MS, until_ms).per_instance();
-        Ok(cost >= (1.0 + canary::MIN_CHANGE) * self.previous_cost
-            || may_have_slower_function(before, after, CHECKPOINTS[reached - 1].min_change.max(min_change)))
+        Ok(has_slower_function || cost >= (1.0 + canary::MIN_CHANGE) * self.previous_cost)
     }
 
-    /// A timeline with several replacements has short-lived pods.
+    /// Remembers a new restart if the timeline has one version and exactly one replacement. Several versions are a deploy, and
+    /// several replacements are short-lived pods.
     async fn note_restart<H: History>(&mut self, history: &H, fleet: &Fleet) -> Result<(), H::Error> {
         let [span] = &fleet.spans[..] else { return Ok(()) };
         if !has_turnover(history, span) {
@@ -59,8 +63,11 @@ impl RestartCheck {
         let instances = history.instances(&[HistoryScope::all(span.from_ms, span.until_ms)]).await?.concat();
         let [latest] = replacements(fleet, &instances)[..] else { return Ok(()) };
         let restarted_ms = latest.until_ms;
-        // The timeline cuts the lives of all old instances, whose first profiles are then only moments apart.
-        if latest.age_ms > fleet.profile_ms && restarted_ms >= self.restarted_ms + SIDE_MS {
+        // If the timeline starts just before the rollout, it has too little of the old instances to show their cost.
+        let has_baseline = latest.age_ms > fleet.profile_ms;
+        // The timelines of successive runs overlap, so they show the same restart again.
+        let is_new = restarted_ms >= self.restarted_ms + SIDE_MS;
+        if has_baseline && is_new {
             let previous_cost = fleet.load(span, span.from_ms, restarted_ms).per_instance();
             *self = RestartCheck { restarted_ms, passed: 0, previous_cost };
         }

@@ -1,37 +1,14 @@
-//! Compares each young version with its predecessor, at a few ages.
-//!
-//! At first, a function must add 3 %, since the full analysis reports no small change in a short window. One of these
-//! ages is the first at which a JVM can be judged. After 30 minutes and after two hours, the smallest cause counts.
+//! Compares each young version with its predecessor, at the [checkpoints](super::checkpoints).
 
-use flamestore_compare::MIN_CAUSE;
-use flamestore_model::senders::WarmUp;
-use flamestore_model::time::{HOUR_MS, MINUTE_MS};
+use flamestore_compare::Sides;
+use flamestore_model::time::HOUR_MS;
 use serde::{Deserialize, Serialize};
 
-use super::has_risen;
-use crate::amounts::LASTING_MS;
-use crate::contrast::MIN_SAMPLES;
+use super::checkpoints::DueCheckpoint;
 use crate::fleet::{Fleet, VersionSpan};
-use crate::function_shares::FunctionShares;
 use crate::history::{History, HistoryScope, ValueMeaning};
-use crate::reader::shares_of_all;
 use crate::{canary, deploys};
 
-/// A comparison of a new version with the old one.
-pub(super) struct Checkpoint {
-    pub(super) age_ms: i64,
-    /// The smallest rise that counts.
-    pub(super) min_change: f64,
-}
-
-pub(super) const CHECKPOINTS: [Checkpoint; 6] = [
-    Checkpoint { age_ms: deploys::MIN_AGE_MS, min_change: 0.03 },
-    Checkpoint { age_ms: 9 * MINUTE_MS, min_change: 0.03 },
-    Checkpoint { age_ms: 14 * MINUTE_MS, min_change: 0.03 },
-    Checkpoint { age_ms: WarmUp::Slow.ms() + LASTING_MS, min_change: 0.03 },
-    Checkpoint { age_ms: 30 * MINUTE_MS, min_change: MIN_CAUSE },
-    Checkpoint { age_ms: 2 * HOUR_MS, min_change: MIN_CAUSE },
-];
 /// Maximum number of remembered versions.
 const MAX_VERSIONS: usize = 16;
 
@@ -70,18 +47,18 @@ impl VersionsCheck {
         self.note_versions(fleet);
         let mut is_slower = false;
         for running in &mut self.versions {
-            let reached = CHECKPOINTS.iter().filter(|it| running.first_ms + it.age_ms <= until_ms).count();
-            if reached <= running.passed {
-                continue;
-            }
+            let Some(due) = DueCheckpoint::at(until_ms - running.first_ms, running.passed) else { continue };
             let Some(previous) = &running.previous else { continue };
             let before = HistoryScope::of_version(previous, running.first_ms - HOUR_MS, until_ms);
             let after = HistoryScope::of_version(&running.version, running.first_ms, until_ms);
-            let [before, after] = &shares_of_all(history, measure, &[before, after]).await?[..] else { continue };
-            is_slower |= may_have_slower_function(before, after, CHECKPOINTS[reached - 1].min_change.max(min_change));
+            let Some(has_slower_function) = due.compare(history, measure, min_change, Sides { before, after }).await?
+            else {
+                continue;
+            };
+            is_slower |= has_slower_function;
             is_slower |= running.costs_more_than(previous, fleet, until_ms);
-            running.passed = reached;
-            if reached == CHECKPOINTS.len() {
+            running.passed = due.number;
+            if due.is_last() {
                 running.previous = None;
             }
         }
@@ -120,12 +97,6 @@ impl RunningVersion {
         let new = recent_cost(fleet, &self.version, until_ms);
         old.zip(new).is_some_and(|(old, new)| new / old - 1.0 >= canary::MIN_CHANGE)
     }
-}
-
-/// Without a baseline it is true, because the full analysis also finds one beyond a long gap.
-pub(super) fn may_have_slower_function(before: &FunctionShares, after: &FunctionShares, min_change: f64) -> bool {
-    after.samples >= MIN_SAMPLES
-        && (before.samples < MIN_SAMPLES || after.iter().any(|(key, _)| has_risen(before, after, key, min_change)))
 }
 
 fn recent_cost(fleet: &Fleet, version: &str, until_ms: i64) -> Option<f64> {

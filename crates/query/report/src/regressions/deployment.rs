@@ -41,6 +41,22 @@ impl Deployment {
 }
 
 impl Regression {
+    /// Returns whether this finding may be of the program that a check or a deploy names. A missing workload or container matches
+    /// any: a search whose selector leaves only one does not name it, while a stored finding does.
+    pub fn may_be_of_program(
+        &self,
+        service: &str,
+        workload: Option<&str>,
+        container: Option<&str>,
+        deployment: &Deployment,
+    ) -> bool {
+        let agree = |a: Option<&str>, b: Option<&str>| a.is_none() || b.is_none() || a == b;
+        self.service == service
+            && agree(self.workload.as_deref(), workload)
+            && agree(self.container.as_deref(), container)
+            && self.deployment.may_be(deployment)
+    }
+
     /// Takes the id of the stored finding that this is, if that was opened before its deployment had all its labels.
     pub fn keep_id_of<'a>(&mut self, stored: impl IntoIterator<Item = &'a Regression>) {
         let lasting = stored.into_iter().filter(|known| known.state != RegressionState::Resolved);

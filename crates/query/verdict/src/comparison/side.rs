@@ -10,6 +10,7 @@ use flamestore_model::{LabelSet, value_of};
 use flamestore_report::runs::{RUN_LABEL, RunKind};
 
 use crate::labels::{has_endpoints, instance_label, splits_processes, warm_up};
+use crate::regressions::deployments::value_in;
 
 /// Sides have the same instances if they share this part of them: after one of five pods was replaced, but not after two.
 const MIN_SAME_INSTANCES: f64 = 0.8;
@@ -63,8 +64,7 @@ pub struct Slice {
 impl SideLabels {
     pub fn of(series: &[LabelSet], deployment_labels: &[Vec<String>]) -> SideLabels {
         let deployment = |labels: &LabelSet| {
-            let value = |group: &Vec<String>| group.iter().find_map(|name| value_of(labels, name)).map(str::to_owned);
-            Vec::from_iter(deployment_labels.iter().map(|group| value(group).unwrap_or_default()))
+            Vec::from_iter(deployment_labels.iter().map(|group| value_in(labels, group).to_owned()))
         };
         let services = BTreeSet::from_iter(series.iter().filter_map(|labels| value_of(labels, SERVICE_NAME)));
         let runs = BTreeSet::from_iter(series.iter().map(|labels| value_of(labels, RUN_LABEL)));

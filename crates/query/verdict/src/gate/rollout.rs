@@ -20,6 +20,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use flamestore_detect::Sufficiency;
 use flamestore_model::kubernetes::short_digest;
 use flamestore_model::time_text::rfc3339;
 use flamestore_model::{ProfileType, QuantityKind};
@@ -28,9 +29,7 @@ use flamestore_report::regressions::{
     CheckStatus, DeployMark, Regression, RegressionKind, RegressionReport, RegressionState, ServiceCheck,
 };
 
-// These are the reasons of two checks that are insufficient.
-const NEARLY_IDLE: &str = "the profiles have too few samples";
-const WITHOUT_BASELINE: &str = "the history is too short for a baseline";
+use crate::regressions::status::sufficiency_of;
 
 /// The options of a request. The default selects all findings, and asks for no outcome.
 #[derive(Debug, Default)]
@@ -171,9 +170,9 @@ impl RolloutGate {
 
     fn is_excused(&self, check: &ServiceCheck, all: &[&ServiceCheck]) -> bool {
         let Some(judged) = stand_in(check, all) else { return false };
-        match check.reason.as_deref() {
-            Some(NEARLY_IDLE) => true,
-            Some(WITHOUT_BASELINE) => self.version.is_none() && is_production(judged) && !is_production(check),
+        match sufficiency_of(check) {
+            Some(Sufficiency::TooFewSamples) => true,
+            Some(Sufficiency::TooShort) => self.version.is_none() && is_production(judged) && !is_production(check),
             _ => false,
         }
     }
@@ -204,13 +203,9 @@ fn is_of_versions(finding: &Regression, versions: &BTreeSet<String>, deploys: &[
         && deploys.iter().any(|deploy| versions.contains(&deploy.version) && began_during(finding, deploy))
 }
 
-/// A narrow selector can leave only one container or workload, which a deploy then does not name, unlike a stored finding.
 fn began_during(finding: &Regression, deploy: &DeployMark) -> bool {
-    let agree = |a: &Option<String>, b: &Option<String>| a.is_none() || b.is_none() || a == b;
-    deploy.service == finding.service
-        && agree(&deploy.workload, &finding.workload)
-        && agree(&deploy.container, &finding.container)
-        && deploy.deployment.may_be(&finding.deployment)
+    let DeployMark { service, workload, container, deployment, .. } = deploy;
+    finding.may_be_of_program(service, workload.as_deref(), container.as_deref(), deployment)
         && (deploy.time_ms..deploy.last_ms).contains(&finding.since_ms)
 }
 
@@ -300,7 +295,7 @@ fn is_incomplete(check: &ServiceCheck) -> bool {
 #[cfg(test)]
 mod tests {
     use RolloutOutcome::{Fails, Passes, TooLittleData};
-    use flamestore_detect::{Method, Sufficiency};
+    use flamestore_detect::Method;
 
     use super::*;
     use crate::regressions::status::Examination;

@@ -77,7 +77,8 @@ fn is_among(name: &str, names: &[String]) -> bool {
     names.iter().any(|other| other == name)
 }
 
-fn value_in<'a>(set: &'a LabelSet, group: &[String]) -> &'a str {
+/// Returns the value of the first label of a group that a series has. It is empty if the series has none.
+pub(crate) fn value_in<'a>(set: &'a LabelSet, group: &[String]) -> &'a str {
     group.iter().find_map(|name| value_of(set, name)).unwrap_or_default()
 }
 

@@ -8,7 +8,7 @@
 
 use flamestore_detect::{Finding, LoadChange, MAX_DEPLOYS, MIN_AGE_OF_STEP_MS, Method, Sufficiency};
 use flamestore_model::time_text::rfc3339;
-use flamestore_report::regressions::CheckStatus;
+use flamestore_report::regressions::{CheckStatus, ServiceCheck};
 use flamestore_report::traffic::RequestVerdict;
 
 use super::requests::TrafficRemark;
@@ -79,13 +79,7 @@ impl Examination<'_> {
         if self.may_miss_leak {
             return Some("the profiler sends only new objects, so it cannot see a leak");
         }
-        match self.sufficiency {
-            Sufficiency::Enough => None,
-            Sufficiency::NoData => Some("there are no profiles in the range"),
-            Sufficiency::TooShort => Some("the history is too short for a baseline"),
-            Sufficiency::TooFewSamples => Some("the profiles have too few samples"),
-            Sufficiency::YoungDeploy => Some("the latest deploy or restart is too young to judge"),
-        }
+        lack_words(self.sufficiency)
     }
 
     /// Returns the limits of a search that had enough data.
@@ -120,6 +114,24 @@ impl Examination<'_> {
         }
         joined(limits)
     }
+}
+
+fn lack_words(sufficiency: Sufficiency) -> Option<&'static str> {
+    match sufficiency {
+        Sufficiency::Enough => None,
+        Sufficiency::NoData => Some("there are no profiles in the range"),
+        Sufficiency::TooShort => Some("the history is too short for a baseline"),
+        Sufficiency::TooFewSamples => Some("the profiles have too few samples"),
+        Sufficiency::YoungDeploy => Some("the latest deploy or restart is too young to judge"),
+    }
+}
+
+/// Returns the lack of data that made a check insufficient, or `None` if it has another reason. A querier sends a check in the
+/// format of the API, which has only the words.
+pub(crate) fn sufficiency_of(check: &ServiceCheck) -> Option<Sufficiency> {
+    let reason = check.reason.as_deref()?;
+    let lacks = [Sufficiency::NoData, Sufficiency::TooShort, Sufficiency::TooFewSamples, Sufficiency::YoungDeploy];
+    lacks.into_iter().find(|lack| lack_words(*lack) == Some(reason))
 }
 
 fn joined(clauses: Vec<&str>) -> Option<String> {
