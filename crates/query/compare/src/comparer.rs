@@ -22,7 +22,7 @@ use crate::spread::{Part, Spread};
 /// The result of [`Comparer::locate`].
 #[derive(Debug, Clone, Default)]
 pub struct Located {
-    /// An own function below the given one that has its change. It is then the cause.
+    /// The innermost own callee that has the change of the given function. If there is one, it is the cause instead.
     pub inner: Option<Arc<str>>,
     pub site: CauseSite<Arc<str>>,
     /// The given function wraps all requests, so its growth may be load.
@@ -82,7 +82,7 @@ impl Comparer {
         self.slices[side].add(&sums, part);
     }
 
-    /// Adds a slice that does not count as the variation of its side.
+    /// Adds a slice to the sum of its side, but not to its variation. An example is the warm-up of a baseline.
     pub fn add_unusual_slice(&mut self, side: Side, tree: &Tree) {
         self.add_to_side(side, tree);
     }
@@ -100,8 +100,9 @@ impl Comparer {
         self.joined.stacks.own_code_votes = ByNode::filled(0, self.joined.stacks.len());
     }
 
-    /// Leads from each of some functions to the own code that has its change. `scale` is the ratio between the sides in
-    /// unchanged stacks.
+    /// Finds the own code that is responsible for the change of each function, such as the handler that calls a slower
+    /// `json.Marshal`. A function has a name on each side, because it may have been renamed. `scale` is the ratio between the
+    /// sides in unchanged stacks.
     pub fn locate(&self, functions: &[Sides<Arc<str>>], scale: f64) -> Vec<Located> {
         let locator = Locator::new(&self.joined.stacks, &self.layout, &self.joined.names);
         functions.iter().map(|names| self.locate_one(&locator, names, scale)).collect()

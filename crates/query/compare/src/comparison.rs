@@ -137,8 +137,13 @@ impl Comparison {
         self.has_unsampled_growth = has_unsampled_growth;
     }
 
-    /// Sets `common` and `scale`. If the stacks without a cause have changed, but not together, that is no load, and all
-    /// changes are measured against equal cost.
+    /// Sets `common` and `scale` by the change of the stacks without a cause:
+    ///
+    /// | their change | `common` | functions are measured against |
+    /// |---|---|---|
+    /// | is within noise | 0 | these stacks |
+    /// | is shared by most of them, and so is load | that change | these stacks |
+    /// | is in only some of them | 0 | equal cost |
     fn find_load(&mut self, causes: &Causes, noise: &Noise) {
         let common = self.scale_with_missed_time(causes) / self.expected_scale() - 1.0;
         if common.abs() <= noise.of_cost {
@@ -149,7 +154,7 @@ impl Comparison {
         } else {
             self.scale = self.expected_scale();
         }
-        // The counts of two runs are their load.
+        // The expected scale of runs includes the ratio of their counts. That ratio is load too, so `common` must include it.
         if self.is_of_runs && self.work_ratio != 1.0 {
             self.common = (1.0 + self.common) * self.work_ratio - 1.0;
         }
@@ -166,7 +171,8 @@ impl Comparison {
         }
     }
 
-    /// Returns the ratio between the sides in the stacks without a cause, with the time that a profiler may have missed of them.
+    /// Returns the ratio between the sides in the stacks without a cause. A frame such as `[not sampled]` counts among them if it
+    /// [may be missed time](may_be_missed), because that time was spent in these stacks.
     fn scale_with_missed_time(&self, causes: &Causes) -> f64 {
         let mut missed = causes.found.values().filter(|cause| self.is_missed_time(cause, causes)).peekable();
         if missed.peek().is_none() {

@@ -10,7 +10,7 @@ use flamestore_model::QuantityKind;
 use crate::history::{History, ValueMeaning};
 use crate::reader::Reader;
 
-/// Whether a search for causes knows the own code.
+/// Whether a search for causes tells own code from libraries, or treats all functions alike.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum OwnCodeUse {
     Ignored,
@@ -45,12 +45,12 @@ pub(crate) fn explain<H: History>(
     comparison.explanation
 }
 
-/// Leads from each of some functions to the own code that has its change.
+/// Finds the own code that is responsible for the change of each function. See [`Comparer::locate`].
 pub(crate) fn locate(trees: Sides<&Tree>, functions: &[Sides<Arc<str>>], scale: f64, max_bytes: usize) -> Vec<Located> {
     joined(trees, max_bytes).locate(functions, scale)
 }
 
-/// The time of a slice matters only beside other slices.
+/// Adds each tree as the only slice of its side. The size of a slice only weighs it against other slices, so 1 will do.
 fn joined(trees: Sides<&Tree>, max_bytes: usize) -> Comparer {
     let mut comparer = Comparer::new(QuantityKind::Rate, max_bytes);
     comparer.add_slice(Side::Left, trees.before, 1.0);

@@ -179,8 +179,14 @@ impl Removal<'_> {
             && self.has_most(candidate.key)
     }
 
-    /// Samples do not show whether a function is called more often or takes longer. So the callee of a changed call may be
-    /// the cause. So may the caller of a new function or of one without callees, and a caller that has no other stacks.
+    /// Returns the caller or callee that may be the cause instead. Samples do not show whether a function is called more often, or
+    /// takes longer.
+    ///
+    /// | the key is | the other end is |
+    /// |---|---|
+    /// | a call | the callee |
+    /// | new, or a function without callees | the main caller, if it [was specific](Self::was_specific) |
+    /// | anything else | the main caller, if it has no other stacks |
     fn other_end_of_call(&self, caller: Option<FunctionId>) -> Option<FunctionId> {
         if let Key::Call { callee, .. } = self.key() {
             return Some(callee);
@@ -194,9 +200,10 @@ impl Removal<'_> {
         }
     }
 
-    /// Like [`Input::is_specific`], among the stacks that remained before this step.
+    /// Returns whether a function had at most [`MAX_CALLER_SHARE`] of the stacks that remained before this step. A larger one,
+    /// such as `main`, says too little about a change.
     fn was_specific(&self, function: FunctionId) -> bool {
-        // The constant reference of a dominant function is no part of the baseline.
+        // The remaining stacks can exceed the baseline, because `dominant` adds a constant reference to them.
         let baseline = self.previous_total(FunctionId::ROOT).before.min(self.input.baseline());
         self.previous_total(function).before <= MAX_CALLER_SHARE * baseline
     }
@@ -223,7 +230,8 @@ impl Removal<'_> {
         self.nearest_with(0.5, callers).or_else(|| self.nearest_with(MIN_PART, callers))
     }
 
-    /// Returns the nearest caller that has on both sides at least a part of the size of the change, if it is specific.
+    /// Returns the nearest caller whose total on each side is at least `part` of the change. Returns `None` if that caller is too
+    /// large to be [specific](Input::is_specific).
     fn nearest_with(&self, part: f64, callers: &[FunctionId]) -> Option<FunctionId> {
         let needed = part * self.change(self.best.key).abs();
         let on_both_sides = |caller: FunctionId| self.input.totals[caller].values().overlap(self.best.scale());
@@ -231,8 +239,8 @@ impl Removal<'_> {
         self.input.is_specific(nearest).then_some(nearest)
     }
 
-    /// A new closure, such as that of a decorator, leaves the cause to the function that it wraps. In own code, the locator
-    /// has done that already.
+    /// If the function is a new closure of a library, such as that of a decorator, returns the wrapped function that has most of
+    /// the change. That one is then the cause. The locator has already done this for closures in own code.
     fn callee_of_new_closure(&self) -> Option<FunctionId> {
         let function = self.function();
         let is_new = self.input.totals[function].before == 0.0;

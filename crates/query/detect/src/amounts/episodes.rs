@@ -36,8 +36,8 @@ pub(crate) const MIN_SHARE: f64 = 0.1;
 const MIN_SHARE_FACTOR: f64 = 3.0;
 /// An episode lasts this long, so that a job of a few minutes gives no notice.
 const LASTING_SHARE_MS: i64 = 15 * MINUTE_MS;
-/// The factor that selects the times. They are found by functions with their callees, which grow by less than the
-/// place: a handler with one of three equal calls five times as slow has 2.3 times its time.
+/// To find the start of an episode, the total of a function must grow by this factor. It is lower than the factor of a finding,
+/// because a total includes unchanged callees: if one of three equal calls takes five times as long, the handler takes 2.3 times.
 pub(crate) const MIN_FACTOR_WITH_CALLEES: f64 = 2.0;
 /// Maximum number of the parts of one read.
 const MAX_PARTS: i64 = 30;
@@ -51,7 +51,7 @@ const ROLLOUT_MS: i64 = 15 * MINUTE_MS;
 pub(crate) struct Episodes<'a> {
     fleet: &'a Fleet,
     grid: &'a Grid,
-    /// Otherwise the values are the waiting of an instance.
+    /// Whether the value of a function is its share. If not, it is the time that it waits in one instance.
     is_of_shares: bool,
     min_rise: MinRise,
     lasting_ms: i64,
@@ -134,7 +134,8 @@ impl<'a> Episodes<'a> {
         Ok(rises)
     }
 
-    /// Returns the three clearest rises of a cell. The first can be a gradual effect, such as more idle connections.
+    /// Returns the three clearest rises of a cell. One would not do: the clearest can be only an effect of the episode, such as
+    /// more idle connections, which grows too slowly to show a start.
     fn candidates(&self, at: usize) -> Vec<Candidate> {
         let Cell { scope, shares } = &self.grid.cells[at];
         let total = self.total(scope);
@@ -152,7 +153,7 @@ impl<'a> Episodes<'a> {
             }
         }
         risen.sort_by(|a, b| b.weight().total_cmp(&a.weight()));
-        // The callers and callees of a function have about its rise.
+        // Functions with nearly the same weight are mostly the callers and callees of one rise, so only the first stays.
         risen.dedup_by(|later, kept| later.weight() > 0.8 * kept.weight());
         risen.truncate(3);
         risen
@@ -228,7 +229,8 @@ impl<'a> Episodes<'a> {
         Ok(end_of_rise(&rest, levels).or(about_ms))
     }
 
-    /// Prefers the newest span that began with an episode, and otherwise takes the one with the most instances.
+    /// Returns the span of the version that has an episode. If one was deployed at about its start, it is the newest such one,
+    /// with its predecessor as the baseline. Otherwise it is the one with the most instances at that time.
     fn spans(&self, since_ms: i64) -> Option<Spans<'a>> {
         let fleet = self.fleet;
         let until_ms = since_ms + self.lasting_ms;

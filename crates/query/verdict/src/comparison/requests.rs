@@ -46,6 +46,7 @@ pub fn excuse_causes<'a>(report: &mut Report, causes: &'a [Row], endpoints: Vec<
     remaining
 }
 
+/// Collects the facts by which the growth of all requests is judged. `remaining_causes` are those that were not excused.
 pub fn circumstances(report: &Report, remaining_causes: &[&Row], right: &SideFacts) -> Circumstances {
     Circumstances {
         explained: remaining_causes.iter().map(|row| row.change).sum(),
@@ -56,7 +57,8 @@ pub fn circumstances(report: &Report, remaining_causes: &[&Row], right: &SideFac
     }
 }
 
-/// Adds the change of the traffic to a report. Stated counts are the whole load, so no other traffic can excuse their growth.
+/// Adds the change of the traffic to a report. If both sides [state their requests](are_stated), they have no other load that could
+/// explain a higher cost of a request. Such a growth then always has the verdict `CostMore`.
 pub fn add_change(report: &mut Report, mut change: TrafficChange, traffic: Sides<&Traffic>) {
     if are_stated(traffic)
         && let Some(all) = &mut change.all_requests

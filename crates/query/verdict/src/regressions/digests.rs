@@ -21,15 +21,15 @@ pub struct Digests {
     pub initial: BTreeSet<String>,
 }
 
-/// The images of one version.
+/// The images that were deployed with one value of a version label.
 #[derive(Clone)]
 pub struct Images {
     pub digests: Digests,
-    /// The number of versions among them.
+    /// The number of their digests. The initial ones count as one.
     pub count: usize,
 }
 
-/// Returns the images of each value of a version label that has several.
+/// Returns the images for each value of a version label, if that value was deployed with several digests.
 pub fn images_by_version(series: &[LabelSet], label: &str) -> BTreeMap<String, Images> {
     let mut by_version: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
     for (version, digest) in series.iter().filter_map(|set| value_of(set, label).zip(value_of(set, DIGEST_LABEL))) {
@@ -53,7 +53,8 @@ impl Digests {
                 by_pod.entry(pod).or_default().insert(value_of(set, DIGEST_LABEL));
             }
         }
-        // A pod of a StatefulSet keeps its name. Its labels do not tell which of several digests was the first.
+        // A pod was relabelled if it has run without the label and with exactly one digest. A pod of a StatefulSet keeps its
+        // name over deploys, and so can have several. Its labels do not tell which came first, so it does not count.
         let relabelled = by_pod.into_values().filter(|digests| digests.len() == 2 && digests.contains(&None));
         Digests {
             tag: series.iter().find_map(|set| value_of(set, TAG_LABEL)).map(str::to_owned),

@@ -52,8 +52,8 @@ impl Review<'_> {
             && have_same_work(self.attribution(growth), self.attribution(saving))
     }
 
-    /// If a call has moved, and the opposite change is attributed to its callee, that names no other place. The caller that
-    /// the callee has there does.
+    /// Makes a pair name both callers. If one attribution is the call from `a` to `f`, and its opposite is `f` itself, the result
+    /// would say that work moved from `a` to `f`. So the opposite gets the name of `b`, the main caller of `f` in its stacks.
     fn name_other_caller(&mut self, id: AttributionId, opposite: AttributionId) {
         let key = self.input.key(self.attribution(id).best.key);
         let opposite = &mut self.search.attributions[opposite];
@@ -62,7 +62,8 @@ impl Review<'_> {
         }
     }
 
-    /// Marks the new or vanished stacks that only give an old function another caller. They need no opposite attribution.
+    /// Marks new or vanished stacks as moved if they only give an old function another caller. If `main;f` becomes `main;retry;f`,
+    /// and `f` costs as much as before, `retry` is no cause. This needs no opposite attribution.
     pub(super) fn find_changed_callers(&mut self, ids: &[AttributionId]) {
         for &id in ids {
             if let Some(callee) = self.callee_with_other_caller(self.attribution(id)) {
@@ -71,7 +72,11 @@ impl Review<'_> {
         }
     }
 
-    /// Returns the callee that has most of some new or vanished stacks, if these are most of it, and its total has kept its cost.
+    /// Returns the old function to which some new or vanished stacks give another caller. All of these must be true:
+    ///
+    /// - it is called within these stacks, and has most of their change;
+    /// - that change is most of its former total;
+    /// - its total has hardly changed.
     fn callee_with_other_caller(&self, attribution: &Attribution) -> Option<FunctionId> {
         if !attribution.best.set.has_empty_side() {
             return None;
