@@ -29,7 +29,8 @@ const STARTS: i32 = 72;
 const MAX_PACE: f64 = 2.0;
 const PACES: i32 = 10;
 /// A start within the window must fit better by this factor than no growth, and than growth all the time. It has one
-/// more parameter, so it always fits a little better.
+/// more parameter, so it always fits a little better. A growth by 20 MiB in the last two hours has a start if the level
+/// varies by 8 MiB, but not if it varies by 12.
 const MIN_ADVANTAGE: f64 = 1.3;
 /// A start counts as an end of the window if it is this near to it, plus the time in which the leak adds this part to
 /// the level. A leak of 10 MiB an hour in a place of 50 MiB has a margin of 45 minutes.
@@ -157,5 +158,15 @@ mod tests {
     fn a_start_within_the_margin_of_a_window_is_at_its_end() {
         let starting = |start: f64| onset_of(|hours| 50.0 + 10.0 * (hours - start).max(0.0), |_| 1.0);
         assert_eq!([0.5, 1.0, 5.5].map(starting), [Onset::Earlier, Onset::At(HOUR_MS), Onset::Absent].map(Some));
+    }
+
+    #[test]
+    fn a_start_must_fit_clearly_better_than_no_growth() {
+        let varying_by = |amount: f64| {
+            let variation = |hours: f64| [0.0, amount, -amount][(3.0 * hours).round() as usize % 3];
+            onset_of(|hours| 50.0 + 10.0 * (hours - 4.0).max(0.0) + variation(hours), |_| 1.0)
+        };
+        // Without growth, the errors are 1.42 and 1.23 times as large.
+        assert_eq!([8.0, 12.0].map(varying_by), [Onset::At(4 * HOUR_MS), Onset::Absent].map(Some));
     }
 }

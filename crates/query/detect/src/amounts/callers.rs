@@ -12,7 +12,7 @@ use flamestore_flamegraph::Tree;
 use super::{MIN_RISE_FACTOR, MinRise, idle};
 
 /// Maximum number of own callers above a place that are searched. A helper can have several layers, such as one for
-/// retries.
+/// retries. The handler is named above three such layers, but not above four.
 const MAX_LEVELS: usize = 4;
 /// A caller with a smaller part of the helper's former waiting does not show that the helper is as fast as before. One
 /// with 1 % may only make a rare and different call.
@@ -105,5 +105,15 @@ mod tests {
         assert_eq!(risen_beside([1.0, 10.0]), [""; 0]);
         assert_eq!(risen_beside([0.01, 0.01]), [""; 0]);
         assert_eq!(risen_beside([0.1, 0.1]), ["checkout"]);
+    }
+
+    #[test]
+    fn a_handler_is_named_above_three_layers_of_a_helper_and_not_above_four() {
+        let count_risen = |layers: usize| {
+            let callers = |handler: &'static str| [vec!["retry"; layers], vec![handler]].concat();
+            let side = |checkout| Callers(BTreeMap::from([(callers("checkout"), checkout), (callers("search"), 1.0)]));
+            risen(&Sides { before: side(1.0), after: side(10.0) }, MinRise { factor: 5.0, added: 0.1 }).len()
+        };
+        assert_eq!([3, 4].map(count_risen), [1, 0]);
     }
 }

@@ -16,7 +16,8 @@ use crate::history::HistoryScope;
 use crate::suspect::Suspect;
 use crate::window::{SIDE_MS, Window};
 
-/// A cost is measured over at least this many steps of the timeline, because one step can hold both sides.
+/// A cost is measured over at least this many steps of the timeline, because one step can hold both sides. With steps of
+/// ten minutes, it is measured for 40 minutes, although a quarter of a side of two hours has only 30.
 const MIN_MEASURED_STEPS: i64 = 4;
 
 /// Numbers of instances.
@@ -138,4 +139,33 @@ fn part_of(fleet: &Fleet, window: &Window, from_ms: i64, until_ms: i64) -> Windo
 
 fn range_of(Window { scope, load, .. }: &Window) -> MeasuredRange {
     MeasuredRange { from_ms: scope.from_ms, until_ms: scope.until_ms, instances: load.instances() }
+}
+
+#[cfg(test)]
+mod tests {
+    use flamestore_model::time::{HOUR_MS, MINUTE_MS};
+
+    use super::*;
+    use crate::history::{LoadPoint, VersionSeries};
+
+    /// Returns the measured minutes of two sides of two hours.
+    fn measured_minutes(step_minutes: i64) -> Sides<i64> {
+        let step_ms = step_minutes * MINUTE_MS;
+        let point = |step: i64| LoadPoint { time_ms: step * step_ms, value: 1.0, instances: 1.0 };
+        let points = (0..4 * HOUR_MS / step_ms).map(point).collect();
+        let series = VersionSeries { version: "1".into(), points, profile_ms: 15_000 };
+        let fleet = Fleet::of(vec![series], step_ms, 4 * HOUR_MS).unwrap();
+        let span = &fleet.spans[0];
+        let sides = Sides { before: 0, after: 2 * HOUR_MS }.map(|from_ms| {
+            let until_ms = from_ms + 2 * HOUR_MS;
+            Window { scope: span.scope(from_ms, until_ms), load: fleet.load(span, from_ms, until_ms), span_from_ms: 0 }
+        });
+        nearest_parts(&fleet, sides.as_ref()).map(|part| part.scope.length() / MINUTE_MS)
+    }
+
+    #[test]
+    fn a_cost_is_measured_over_a_quarter_of_a_side_and_at_least_four_steps() {
+        assert_eq!(measured_minutes(5), Sides { before: 30, after: 30 });
+        assert_eq!(measured_minutes(10), Sides { before: 40, after: 40 });
+    }
 }

@@ -26,7 +26,8 @@ use crate::suspect::Suspect;
 /// Below this part of its former cost, an instance mostly has work that does not depend on load. In a canary with a
 /// tenth of the load, a fixed job that needs 30 % more on a slower machine must be no finding.
 const MUCH_LOWER_COST: f64 = 0.5;
-/// An earlier load counts as equally low up to this factor.
+/// An earlier load counts as equally low up to this factor. If a function keeps its cost in a version with 60 % of the load, a
+/// night at 62 % in which it shrank with the load proves it slower. A night at 65 % does not.
 const SAME_LOAD: f64 = 1.05;
 /// An instance costs clearly more after a deploy if its cost has grown by this part. If so many functions have changed
 /// that none exceeds their scatter, such a deploy still gets a notice for its largest place.

@@ -101,3 +101,22 @@ pub(super) fn common_shares(
     pairs.dedup();
     pairs
 }
+
+#[cfg(test)]
+mod tests {
+    use flamestore_flamegraph::TreeMerger;
+
+    use super::*;
+
+    #[test]
+    fn neither_tiny_functions_nor_main_show_the_scatter() {
+        let mut merger = TreeMerger::default();
+        let main = merger.add_child(0, "main", 0);
+        for samples in [4, 6, 440, 550] {
+            merger.add_child(main, &format!("f{samples}"), samples);
+        }
+        let shares = FunctionShares::without(&merger.finish(), &[], 1.0);
+        let used = common_shares(&shares, &shares, Key::is_total).into_iter();
+        assert_eq!(Vec::from_iter(used.map(|[share, _]| (1000.0 * share.value).round())), [6.0, 440.0, 550.0]);
+    }
+}

@@ -62,3 +62,28 @@ fn pack(key: Key, usual: Usual) -> Packed {
 fn hash_of(key: Key) -> u32 {
     (key.0 >> 32) as u32
 }
+
+#[cfg(test)]
+mod tests {
+    use flamestore_flamegraph::TreeMerger;
+
+    use super::*;
+
+    /// Returns the samples that an unknown function may have had, among functions with 101, 102, … samples.
+    fn samples_of_unknown(functions: i64) -> f64 {
+        let mut merger = TreeMerger::default();
+        for number in 1..=functions {
+            merger.add_child(0, &format!("f{number}"), 100 + number);
+        }
+        let window = FunctionShares::without(&merger.finish(), &[], 1.0);
+        let largest = largest_functions(&window).into_iter();
+        let remembered = Remembered::of(largest.map(|(key, share)| (key, Usual { share, ..Usual::default() })));
+        (remembered.share_of_unknown().unwrap() * window.total).round()
+    }
+
+    #[test]
+    fn a_function_beyond_the_largest_128_must_exceed_the_smallest_of_them() {
+        // Of 200 functions, those with 173 to 300 samples are remembered.
+        assert_eq!([127, 200].map(samples_of_unknown), [0.0, 173.0]);
+    }
+}

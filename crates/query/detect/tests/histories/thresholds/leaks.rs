@@ -3,7 +3,7 @@
 use flamestore_detect::{Method, PreCheck, growth_report};
 
 use crate::generator::{DAY, HOUR};
-use crate::script::{Script, Stacks, ms};
+use crate::script::{Script, Stacks, ms, within};
 use crate::service::now;
 
 /// Returns a heap of some MiB, and the MiB that have leaked beside it.
@@ -41,6 +41,17 @@ fn a_row_of_the_list_needs_seven_minutes_and_half_a_percent() {
 #[test]
 fn a_fast_leak_needs_a_life_of_25_minutes() {
     assert_eq!([18, 30].map(|minutes| leaking(minutes, 100.0, 500.0).found()), ["", "my.keep"]);
+}
+
+#[test]
+fn a_leak_that_shows_only_in_the_end_of_a_life_must_begin_after_three_cells_of_that() {
+    // An early step hides it in the whole life. The end starts at 12:00, and has cells of 24 minutes.
+    let found = |flat_cells: usize| {
+        let leaked = |at: usize| 0.2 * at.saturating_sub(12 * HOUR + 24 * flat_cells) as f64;
+        let stacks = |at| heap(500.0, within(0..2 * HOUR, at, 10.0, 150.0) + leaked(at));
+        Script::new(Method::Growth).pods(1, "1", 0..20 * HOUR, stacks).found()
+    };
+    assert_eq!([2, 3].map(found), ["", "my.keep"]);
 }
 
 #[test]

@@ -51,6 +51,19 @@ fn a_job_with_a_fixed_cost_in_a_canary_with_80_percent_of_the_load_is_no_finding
 }
 
 #[test]
+fn only_a_night_with_about_the_same_low_load_shows_that_a_function_is_no_fixed_job() {
+    let found = |load_at_night: f64| {
+        let old = |at| {
+            let load = within(0..2 * HOUR, at, load_at_night, 1.0);
+            Stacks::usual(0.8 * load).with("my.cart", 0.2 * load)
+        };
+        let new = |_| Stacks::usual(0.8 * 0.6).with("my.cart", 0.2);
+        Script::new(SHARES).pods(3, "1", 0..6 * HOUR, old).pods(3, "2", 6 * HOUR..7 * HOUR, new).found()
+    };
+    assert_eq!([0.62, 0.65].map(found), ["my.cart", ""]);
+}
+
+#[test]
 fn a_function_that_is_slower_in_one_new_pod_must_grow_by_half_in_all_together() {
     let found = |factor_of_all: f64| {
         let usual = Script::new(SHARES).pods(3, "1", 0..DEPLOY, |_| with_cart(1.0, 0.0));
