@@ -40,7 +40,7 @@ impl Shop {
     /// Pushes the history of a service whose pods share a load of 2 cores. Version 2 needs `percent` more for it.
     fn push_history(&self, service: &str, versions: [&str; 2], percent: u32) {
         for (version, history) in (1..).zip(versions) {
-            for (minute, pods) in history.chars().enumerate() {
+            for (minute, pods) in history.char_indices() {
                 let serving: u32 = versions.iter().filter_map(|it| it.chars().nth(minute)?.to_digit(10)).sum();
                 let (count, samples) = match pods {
                     's' => (2, 100),
