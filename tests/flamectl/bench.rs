@@ -150,6 +150,7 @@ fn a_harness_without_results_is_not_judged_by_its_wall_time() {
     let pytest = "echo 3 skipped # pytest --benchmark-only";
     for command in ["echo '# JMH version: 1.37'", "echo PASS # ./bench -test.bench=Typo", pytest] {
         Project::new().bench(&[command, command]).failed(7, "has printed no time of a benchmark");
+        Project::new().bench(&[command, command, "--same-work"]).failed(7, "has printed no time of a benchmark");
     }
 }
 

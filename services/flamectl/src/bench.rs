@@ -79,7 +79,7 @@ pub(crate) struct Bench {
     #[arg(long, value_name = "CONDITION", value_parser = GateCondition::parse)]
     fail_if: Vec<GateCondition>,
 
-    /// The commands do a fixed amount of work, although they look like a benchmark harness. Compare their whole times.
+    /// The commands do a fixed amount of work, although they print a speed that flamectl cannot read. Compare their whole times.
     #[arg(long)]
     same_work: bool,
 

@@ -9,13 +9,33 @@ const PYTEST_COLUMNS: [&str; 3] = ["Mean", "Median", "Min"];
 /// Go, JMH and pytest-benchmark print these before their results.
 const HEADS: [&str; 3] = ["goarch: ", "# JMH version", PYTEST_HEAD];
 /// A speed is one of these for a unit of time, or the reverse.
-const ITERATIONS: [&str; 12] =
-    ["op", "ops", "operations", "i", "iter", "iters", "iteration", "iterations", "loop", "loops", "req", "requests"];
+const ITERATIONS: [&str; 13] = [
+    "op",
+    "ops",
+    "operations",
+    "i",
+    "iter",
+    "iters",
+    "iteration",
+    "iterations",
+    "loop",
+    "loops",
+    "req",
+    "requests",
+    "events",
+];
 /// The units of time that [`unit_nanos`] lacks.
 const LONG_TIME_UNITS: [&str; 6] = ["nsec", "usec", "msec", "sec", "second", "seconds"];
-/// The words of Google Benchmark, pyperf, Vitest, Catch2 and Divan, whose results have no unit of speed.
-const OTHER_HEADS: [&str; 5] =
-    ["time cpu iterations", "mean std dev", "hz min max", "name samples iterations", "fastest slowest median"];
+/// The words of Google Benchmark, pyperf, Vitest, Catch2, Divan, BenchmarkDotNet and Benchee, whose results have no unit of speed.
+const OTHER_HEADS: [&str; 7] = [
+    "time cpu iterations",
+    "mean std dev",
+    "hz min max",
+    "name samples iterations",
+    "fastest slowest median",
+    "mean error stddev",
+    "name ips average",
+];
 
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Benchmark {
@@ -318,6 +338,9 @@ mod tests {
             "5000 loops, best of 5: 41.2 usec per loop",
             "parse     1.204k (± 1.2%) i/s",
             "Requests/sec:   7480.20",
+            "events per second:  1204.61",
+            "| Method |     Mean |   Error |  StdDev |",
+            "Name           ips        average  deviation",
             "parse: Mean +- std dev: 41.2 us +- 0.3 us",
             "Benchmark      Time      CPU   Iterations",
         ] {

@@ -36,11 +36,13 @@ struct Answer<'a> {
     row: &'a Row,
     holds: bool,
     certainty: Certainty,
+    /// The interval is on both sides of the limit.
+    crosses_limit: bool,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Certainty {
-    /// The interval has 0, and crosses the limit by more than the tolerance.
+    /// The interval has 0, and crosses the limit by more than the tolerance. Or only trimmed runs exceed the limit.
     None,
     /// This answer counts when the time is up.
     Likely,
@@ -109,17 +111,22 @@ fn answer<'a>(condition: &GateCondition, row: &'a Row) -> Answer<'a> {
     };
     let holds = |change: f64| condition.is.holds(change, limit);
     let is_tolerated = |interval| is_within_tolerance(row.pairs.change(), interval, limit);
+    let crosses_limit = row.interval().is_none_or(|it| holds(it.low) != holds(it.high));
+    // One run in ten that takes three times as long may be a disturbance, which further runs dilute. It may also be the code.
+    if holds(row.pairs.untrimmed_change()) && !holds(row.pairs.change()) {
+        return Answer { row, holds: true, certainty: Certainty::None, crosses_limit };
+    }
     let certainty = match row.interval() {
-        Some(interval) if holds(interval.low) == holds(interval.high) => Certainty::Certain,
+        Some(_) if !crosses_limit => Certainty::Certain,
         Some(interval) if is_tolerated(interval) && row.pairs.count() >= MIN_PAIRS_FOR_TOLERANCE => Certainty::Certain,
         Some(interval) if is_tolerated(interval) || interval.excludes_zero() => Certainty::Likely,
         _ => Certainty::None,
     };
-    Answer { row, holds: holds(row.pairs.change()), certainty }
+    Answer { row, holds: holds(row.pairs.change()), certainty, crosses_limit }
 }
 
-/// A change over a limit of 5 % needs an interval above 2.5 %, and a change within that limit an interval below 10 %. The first
-/// gets only half of the tolerance, because most changes of code leave the time equal, and must not fail.
+/// With `regression>5%`, a failure needs an interval above 2.5 %, and a pass an interval below 10 %. The failure gets only half
+/// of the tolerance, because most changes of code leave the time equal.
 fn is_within_tolerance(change: f64, interval: Interval, limit: f64) -> bool {
     let tolerance = limit.abs().min(MAX_TOLERANCE);
     if change > limit { interval.low > limit - tolerance / 2.0 } else { interval.high < limit + tolerance }
@@ -133,6 +140,10 @@ fn answers<'a>(condition: &GateCondition, timings: &'a Timings) -> Vec<Answer<'a
     let wall = answer(condition, &timings.wall);
     let cpu = answer(condition, cpu);
     vec![match (wall.certainty, cpu.certainty) {
+        // A wall time of +4 % beside a CPU time of +8 % gets all runs.
+        _ if wall.holds != cpu.holds && wall.crosses_limit => {
+            Answer { certainty: wall.certainty.min(Certainty::Likely), ..wall }
+        }
         _ if wall.holds != cpu.holds => wall,
         (Certainty::Certain, _) | (_, Certainty::None) => wall,
         (_, Certainty::Certain) if cpu.holds => cpu,
@@ -237,6 +248,22 @@ mod tests {
     }
 
     #[test]
+    fn code_that_waits_in_one_run_of_ten_does_not_pass() {
+        let before = run(1.0, 0.9);
+        let mut timings = Timings::new([before.clone(), run(3.0, 0.9)], Commands::Equal).unwrap();
+        let conditions = [GateCondition::parse("regression>5%").unwrap()];
+        let gate = Gate::new(&conditions).unwrap();
+        let mut outcome_after = |further_pairs: usize| {
+            for _ in 0..further_pairs {
+                timings.add(&[before.clone(), before.clone()]).unwrap();
+            }
+            gate.verdicts(&timings, None)[0].outcome
+        };
+        assert_eq!(outcome_after(9), Undecided, "one run of 10 adds 11.6 %");
+        assert_eq!(outcome_after(20), Passes, "one run of 30 adds 3.7 %");
+    }
+
+    #[test]
     fn one_slower_benchmark_fails_and_one_noisy_benchmark_does_not_pass() {
         let before = run_of(&[("a", 1.0), ("b", 1.0)]);
         let of = |a: f64| judged("regression>5%", &before, |sign| run_of(&[("a", a), ("b", 1.0 + sign * 0.3)]));
@@ -252,6 +279,8 @@ mod tests {
         assert_eq!(of(1.0, 0.3, 1.0), (Passes, false));
         // It waits longer.
         assert_eq!([of(1.2, 0.01, 1.0), of(1.2, 0.3, 1.0)], [(Holds, true), (Undecided, false)]);
+        // The wall time is within the tolerance, but the CPU time is over the limit.
+        assert_eq!(of(1.04, 0.03, 1.08), (Passes, false));
         // It uses more threads.
         assert_eq!(of(0.7, 0.01, 1.4), (Passes, true));
         let mostly_waiting = judged("regression>5%", &run(1.0, 0.001), |sign| run(1.2 + sign * 0.3, 0.002));

@@ -11,7 +11,7 @@
 const PRIOR_PRECISION: f64 = 0.25;
 /// Fewer pairs can agree by chance, if a harness prints few digits.
 const MIN_PAIRS: f64 = 5.0;
-/// For each this many pairs, the one with the lowest ratio and the one with the highest are trimmed.
+/// One pair in this many is trimmed at each end of the ratios.
 const PAIRS_PER_OUTLIER: usize = 10;
 
 /// A relative change: 0.2 means 20 % more.
@@ -70,7 +70,7 @@ impl Pairs {
         self.by_ratio.len()
     }
 
-    /// The geometric mean.
+    /// The geometric mean of the pairs that are not trimmed.
     pub(super) fn before(&self) -> f64 {
         self.mean.before.exp()
     }
@@ -81,6 +81,10 @@ impl Pairs {
 
     pub(super) fn change(&self) -> f64 {
         self.mean.ratio.exp_m1()
+    }
+
+    pub(super) fn untrimmed_change(&self) -> f64 {
+        (self.by_ratio.iter().map(|it| it.ratio).sum::<f64>() / self.count() as f64).exp_m1()
     }
 
     /// `risk` is the probability that any interval of the sequence misses the true change. `None` if the pairs are too few.

@@ -40,7 +40,7 @@ impl Side {
     pub(super) fn time(&self, runner: &Runner<'_>) -> Result<Run, Failure> {
         let Finished { wall, cpu, output, .. } = self.run(runner, self.program(SHELL).args(["-c", &self.command]))?;
         let benchmarks = harness::read(&output);
-        if benchmarks.is_empty() && !self.has_fixed_work {
+        if benchmarks.is_empty() {
             self.refuse_harness(&output)?;
         }
         if !benchmarks.is_empty() && output.len() >= KEPT_BYTES {
@@ -55,11 +55,13 @@ impl Side {
     fn refuse_harness(&self, output: &str) -> Result<(), Failure> {
         let what = self.what();
         if harness::has_run(output) || harness::is_started_by(&self.command) {
-            let remedy = "Check its filter, or add --same-work if it has a fixed number of iterations";
+            let remedy = "Check its filter. If it does fixed work with another harness, start it from a script";
             let message = format!("{what} has printed no time of a benchmark. {remedy}{}", last_lines(output));
             return Err(Failure::nothing(message));
         }
-        if let Some(line) = harness::line_with_speed(output) {
+        if !self.has_fixed_work
+            && let Some(line) = harness::line_with_speed(output)
+        {
             let message = format!(
                 "{what} cannot be judged, because it prints a speed, and so may run for a fixed time, in which slower code only \
                  does fewer iterations. Give it a fixed number of iterations, and add --same-work{}",
