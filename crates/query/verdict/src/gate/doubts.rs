@@ -1,4 +1,4 @@
-//! All doubts with their words, and the tests for those that concern every kind of sides.
+//! The doubts of the gate with their words, and the checks for refused profiles and for a short side.
 
 use flamestore_model::QuantityKind;
 use flamestore_model::marks::Mark;

@@ -17,12 +17,13 @@ pub fn has_owner(found: &Finding) -> bool {
     has_function(found) && found.work().is_none()
 }
 
-/// Returns whether an endpoint or some instances may have all of its growth. A leak already knows its instances.
+/// Returns whether to search for an endpoint or instances that have all the growth of a finding. A leak already names its instances.
 pub fn may_be_confined(found: &Finding) -> bool {
     has_owner(found) && found.leak().is_none()
 }
 
-/// Returns whether only some instances may have it. The search for waiting does not count the affected ones.
+/// Returns whether a finding may affect only some instances. That is always possible for waiting, because its search does not
+/// count the affected instances.
 pub fn may_spare_instances(found: &Finding) -> bool {
     found.instances.affected < found.instances.total || found.waiting().is_some()
 }
@@ -40,7 +41,8 @@ pub fn amount_of_short_runs(instances: &[QuantitySeries]) -> Option<f64> {
     are_short_runs.then(|| amount / instances.len() as f64)
 }
 
-/// Returns whether some code has most of the growth of a function. `parts` are its parts of the function on each side.
+/// Returns whether some code has most of the growth of a function. `parts` are its parts of the function on each side, and
+/// `old_part` is [`Finding::old_part`]. If the function goes from 40 to 100, that is 0.4, and the code must add more than 30.
 pub fn has_most_of_growth(parts: Sides<f64>, old_part: f64) -> bool {
     parts.after - old_part * parts.before > MIN_PART_OF_REMEDY * (1.0 - old_part)
 }
