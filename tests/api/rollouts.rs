@@ -105,6 +105,7 @@ fn the_leading_figure_and_the_conditions_have_the_true_change_of_each_kind_of_de
     let histories = [
         ("late-canary", "instance", ["22222", "   11"]),
         ("second-canary", "instance", ["22222222", " 11..111"]),
+        ("quick-rollback", "instance", ["222222.22", "   22222"]),
         ("rolling", "total", ["221", "  122"]),
         ("surge", "total", ["22221", "   12222"]),
         ("blue-green", "total", ["222", "  222"]),

@@ -15,10 +15,11 @@ use std::ops::Range;
 use flamestore_compare::Sides;
 use flamestore_flamegraph::quantity::{QuantityPoint, QuantitySeries, Summary};
 
-use super::rollout::MAX_PROFILE_MS;
 use super::shared_ms;
 use super::standby::time_of;
 
+/// A pod that restarts, or loses a profile of 15 seconds, leaves a shorter gap. A quick rollback leaves a longer one.
+const MIN_GAP_MS: i64 = 30_000;
 /// Another version must run in this part of a gap. A job that runs for five minutes between two hourly ones does not.
 const MIN_PART_OF_GAP: f64 = 0.5;
 /// A period must share this part of another one to have run beside it. The first pod of a rollback does not.
@@ -37,7 +38,8 @@ pub(super) fn split(
     let running = version.points.iter().filter(|step| step.instances > 0.0 && !standby_ms.contains(&step.time_ms));
     for (last, next) in running.clone().zip(running.skip(1)) {
         let gap_ms = last.time_ms + length_ms(last)..next.time_ms + step_ms - length_ms(next);
-        if is_replaced(&gap_ms, others) {
+        let lacks_step = last.time_ms + step_ms < next.time_ms;
+        if lacks_step && is_replaced(&gap_ms, others) {
             periods.push(within(version, first_ms..gap_ms.start, step_ms));
             first_ms = gap_ms.end;
         }
@@ -69,10 +71,9 @@ fn counterpart<'a>(chosen: &QuantitySeries, periods: &'a [QuantitySeries]) -> Op
     beside.or_else(|| longest(periods))
 }
 
-/// One lost profile is no gap.
 fn is_replaced(gap_ms: &Range<i64>, others: &[&QuantitySeries]) -> bool {
     let whole_ms = gap_ms.end - gap_ms.start;
-    whole_ms > MAX_PROFILE_MS
+    whole_ms >= MIN_GAP_MS
         && others.iter().any(|other| {
             let steps = other.points.iter().filter(|step| step.instances > 0.0 && gap_ms.contains(&step.time_ms));
             steps.map(length_ms).sum::<i64>() as f64 >= MIN_PART_OF_GAP * whole_ms as f64
@@ -112,7 +113,10 @@ mod tests {
         assert_eq!(count("22  22  22", "  22  22"), 3);
         assert_eq!(count("22   22", "22   22"), 1, "an outage");
         assert_eq!(count("2     2", "   2"), 1, "jobs");
-        assert_eq!(count("11 11", "11111"), 1, "a lost profile");
+        assert_eq!(count("22 22", " 222"), 2, "a quick rollback");
+        let mut restarted = digits("111");
+        restarted.points[2].time_ms += 15_000;
+        assert_eq!(times_ms(&restarted, "1111").len(), 1, "a restart");
     }
 
     #[test]

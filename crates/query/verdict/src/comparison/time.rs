@@ -99,15 +99,15 @@ pub fn narrowed(
 fn may_be_runs(sides: Sides<WholeSide<'_>>) -> bool {
     match runs::by_sides(sides.map(|side| side.facts)) {
         Runs::No => false,
-        Runs::Perhaps => !has_shared_load(&sides.before.quantities.total, &sides.after.quantities.total),
+        Runs::Perhaps => !has_shared_load(sides.before, sides.after),
         Runs::Likely | Runs::Yes => true,
     }
 }
 
-/// Returns whether the baseline became much cheaper when the other side started.
-fn has_shared_load(baseline: &QuantitySeries, other: &QuantitySeries) -> bool {
-    let start = baseline.points.partition_point(|step| step.time_ms < other.summary.first_ms);
-    let (alone, beside) = baseline.points.split_at(start);
+/// Returns whether the baseline was much cheaper while the other side ran.
+fn has_shared_load(baseline: WholeSide<'_>, other: WholeSide<'_>) -> bool {
+    let (beside, alone): (Vec<_>, Vec<_>) =
+        baseline.quantities.total.points.iter().partition(|step| other.runs_at(step.time_ms));
     !alone.is_empty() && !beside.is_empty() && cost(beside) < MAX_SHARED_COST * cost(alone)
 }
 
@@ -122,6 +122,12 @@ fn shared_time(sides: &Sides<QuantitySeries>, side: Side) -> Range<i64> {
 }
 
 impl WholeSide<'_> {
+    fn runs_at(self, time_ms: i64) -> bool {
+        let steps = &self.quantities.total.points;
+        let begun = steps.partition_point(|step| step.time_ms <= time_ms);
+        steps[..begun].last().is_some_and(|step| time_ms < step.time_ms + self.step_ms)
+    }
+
     /// `other_side` is set if it shares the load.
     fn periods(self, other_side: Option<&QuantitySeries>, may_stand_by: bool) -> Vec<QuantitySeries> {
         let own = &self.quantities.total;
@@ -267,5 +273,7 @@ mod tests {
         let beside_second = |costs| minutes(version("11111", costs), digits("   11111"), true);
         assert_eq!(beside_second("88844"), [Some(-1..3), Some(5..20)]);
         assert_eq!(beside_second("88888"), [None, None], "two runs of a job");
+        let rolled_back = minutes(version("11111  1111", "888844888"), digits("    1111"), true);
+        assert_eq!(rolled_back, [Some(-1..4), Some(5..7)]);
     }
 }
