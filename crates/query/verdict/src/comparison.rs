@@ -11,9 +11,9 @@
 //! Before it reads the stacks, the caller asks [`time`] which part of each range counts. After [`report`], the caller reads the endpoints of the causes, and [`requests`] corrects the report with them.
 
 pub mod benchmarks;
-mod periods;
 pub mod requests;
 mod rollout;
+mod run_time;
 pub mod runs;
 pub mod side;
 mod standby;

@@ -1,6 +1,6 @@
-//! Finds the time in which a version ran whole, and alone.
+//! Finds the time in which a version ran alone, and whole.
 //!
-//! In a rollout, each version has only some of the pods. Those minutes would lower its total, most of all if it is young:
+//! In a rollout, each version has only some of the pods or of the load. Those minutes would lower its total, most of all if it is young:
 //!
 //! ```text
 //! minute          1  2  3  4  5  6  7  8
@@ -8,119 +8,96 @@
 //! pods of new              1  2  3  3  3    measured in minutes 6 to 8, and not as 2.4 pods
 //! ```
 //!
-//! - A *predecessor* ran when the side began, and has ended. The side counts after that end, once it is whole.
-//! - A *successor* began later, and ran when the side ended. The side counts before that start, while it is whole.
-//! - A side is *whole* if it has the most instances that it has within two minutes of that end or start.
-//!
-//! So the minutes of a surge or a blue/green deploy are left out too, in which a version has all its pods but not all the load.
-//!
-//! Steps are left out only if that other version had the pods that they lack. So a version that is scaled up or down keeps all its
-//! minutes, also beside a lasting canary or a stuck pod of an old version.
+//! - A side counts in its longest stretch of time without another version. That leaves out a rollout, a surge, a rollback and a canary.
+//!   An outage ends no stretch, because no other version runs in it.
+//! - Another version is ignored if it leaves too little time, as a stuck pod does.
+//! - A pod can end before its replacement starts. So after or before another version, the side counts only while it is *whole*: it
+//!   has the most instances that it has within two minutes.
 
 use std::ops::Range;
 
-use flamestore_flamegraph::quantity::{QuantityPoint, QuantitySeries, Summary};
+use flamestore_flamegraph::quantity::{QuantityPoint, QuantitySeries};
 use flamestore_model::time::MINUTE_MS;
+
+use super::run_time::RunTime;
 
 /// A new pod may begin this long after the old one has ended. A scale-up five minutes after a rollout is no part of it.
 const MAX_REPLACEMENT_MS: i64 = 2 * MINUTE_MS;
-/// Pods send at different times. So a version whose last profile is half a minute older than that of the side has not ended.
-pub(super) const MAX_PROFILE_MS: i64 = MINUTE_MS;
 /// A step is whole if it has this part of the instances. One in which the last of three pods starts halfway is not.
 const MIN_WHOLE: f64 = 0.99;
-/// The other version must have this part of the side's instances at some time. One pod beside four is a canary.
-const MIN_PART_OF_INSTANCES: f64 = 0.5;
-/// The other version must have this part of the pods that the side lacks. One stuck pod does not stand for four. The part is
-/// below 1, because no version has a pod while it starts.
-const MIN_PART_OF_LACKING: f64 = 0.5;
+/// A version with less than this part of the side's instances is a canary, such as one pod beside four.
+const MAX_CANARY_PART: f64 = 0.5;
+/// A canary changes the total less than a rollout does. So it is left out only if this time remains, which shows a slower function.
+const MIN_TIME_BESIDE_CANARY_MS: i64 = 5 * MINUTE_MS;
 
-/// Returns the time of a side between its rollouts, or `None` if it has no rollout. `other_versions` are the periods of the
-/// other versions of its service.
-pub(super) fn time_outside(
-    side: &QuantitySeries,
+/// A version, and the time in which it had load.
+pub(super) struct ServingVersion<'a> {
+    pub(super) series: &'a QuantitySeries,
+    pub(super) time: RunTime,
+}
+
+/// Returns the time in which the side ran alone and whole. A version that leaves it less than `min_ms` is ignored.
+pub(super) fn time_alone(
+    side: &ServingVersion<'_>,
     step_ms: i64,
-    other_versions: &[QuantitySeries],
-) -> Option<Range<i64>> {
-    let from_ms = other_versions.iter().filter_map(|other| end_of_rollout_ms(side, other, step_ms)).max();
-    let until_ms = other_versions.iter().filter_map(|other| start_of_rollout_ms(side, other, step_ms)).min();
-    match until_ms {
-        Some(until_ms) => Some(from_ms.unwrap_or(side.summary.first_ms)..until_ms),
-        None => Some(from_ms?..complete_until_ms(side, step_ms)?),
+    others: &[ServingVersion<'_>],
+    min_ms: i64,
+) -> Range<i64> {
+    let max_canary = MAX_CANARY_PART * most_instances(&side.series.points);
+    let (canaries, large): (Vec<_>, Vec<_>) =
+        others.iter().partition(|other| most_instances(&other.series.points) < max_canary);
+    let mut free = RunTime::from(side.time.span());
+    for (versions, min_ms) in [(&large, min_ms), (&canaries, min_ms.max(MIN_TIME_BESIDE_CANARY_MS))] {
+        for other in versions {
+            let rest = free.without(&other.time);
+            if side.time.longest_within(&rest).total_ms() >= min_ms {
+                free = rest;
+            }
+        }
     }
-}
+    let alone = side.time.longest_within(&free).span();
 
-/// Returns `None` unless the side has replaced the other version.
-fn end_of_rollout_ms(side: &QuantitySeries, other: &QuantitySeries, step_ms: i64) -> Option<i64> {
-    if !is_predecessor(&other.summary, &side.summary) {
-        return None;
+    // A version that was ignored also runs in the time alone.
+    let has_neighbour = |beside: Range<i64>| {
+        large.iter().any(|other| other.time.within(&beside).total_ms() > 0 && other.time.within(&alone).total_ms() == 0)
+    };
+    let follows_rollout = has_neighbour(alone.start - MAX_REPLACEMENT_MS..alone.start);
+    let precedes_rollout = has_neighbour(alone.end..alone.end + MAX_REPLACEMENT_MS);
+    let mut steps = Vec::from_iter(side.series.points.iter());
+    steps.retain(|step| alone.start < step.time_ms + step_ms && step.time_ms < alone.end);
+    let mut whole = alone.clone();
+    if follows_rollout && let Some(first) = first_whole(steps.iter().copied(), step_ms) {
+        whole.start = alone.start.max(first.time_ms);
     }
-    let end_ms = other.summary.last_ms;
-    let whole = instances_around(&side.points, step_ms, end_ms);
-    let first = side.points.iter().find(|step| is_whole(step, whole) && step.time_ms + step_ms > end_ms)?;
-    let from_ms = first.time_ms.max(end_ms);
-    let left_out = &side.points[..side.points.partition_point(|step| step.time_ms < from_ms)];
-    has_lacking_pods(other, left_out, whole).then_some(from_ms)
-}
-
-/// Returns `None` unless the other version has replaced the side.
-fn start_of_rollout_ms(side: &QuantitySeries, other: &QuantitySeries, step_ms: i64) -> Option<i64> {
-    if !is_successor(&other.summary, &side.summary) {
-        return None;
+    // The last steps of a young version can lack the pods whose newest profile has not arrived.
+    let is_young = follows_rollout && whole.start > side.time.span().start;
+    if (precedes_rollout || is_young)
+        && let Some(last) = first_whole(steps.iter().rev().copied(), step_ms)
+    {
+        whole.end = alone.end.min(last.time_ms + step_ms);
     }
-    let start_ms = other.summary.first_ms;
-    let whole = instances_around(&side.points, step_ms, start_ms);
-    let last = side.points.iter().rfind(|step| is_whole(step, whole) && step.time_ms < start_ms)?;
-    let until_ms = (last.time_ms + step_ms).min(start_ms);
-    let left_out = &side.points[side.points.partition_point(|step| step.time_ms + step_ms <= until_ms)..];
-    has_lacking_pods(other, left_out, whole).then_some(until_ms)
+    whole
 }
 
-/// The last steps can lack the pods whose newest profile has not arrived. That would lower the mean of a young version.
-fn complete_until_ms(side: &QuantitySeries, step_ms: i64) -> Option<i64> {
-    let whole = instances_around(&side.points, step_ms, side.summary.last_ms);
-    side.points.iter().rfind(|step| is_whole(step, whole)).map(|step| step.time_ms + step_ms)
+/// Returns the first step that has the most instances of those near the start. The steps may be in reverse order.
+fn first_whole<'a>(
+    mut steps: impl Iterator<Item = &'a QuantityPoint> + Clone,
+    step_ms: i64,
+) -> Option<&'a QuantityPoint> {
+    let start_ms = steps.clone().next()?.time_ms;
+    let near = steps.clone().take_while(|step| (step.time_ms - start_ms).abs() <= MAX_REPLACEMENT_MS + step_ms);
+    let whole = most_instances(near);
+    steps.find(|step| step.instances >= MIN_WHOLE * whole)
 }
 
-/// Returns whether another version had the pods that some steps lack of `whole`.
-fn has_lacking_pods(other: &QuantitySeries, steps: &[QuantityPoint], whole: f64) -> bool {
-    let (Some(first), Some(last)) = (steps.first(), steps.last()) else { return false };
-    let times_ms = first.time_ms - MAX_REPLACEMENT_MS..=last.time_ms + MAX_REPLACEMENT_MS;
-    let of_other = instance_seconds(other.points.iter().filter(|step| times_ms.contains(&step.time_ms)));
-    let lacking: f64 = steps.iter().map(|step| (whole - step.instances) * step.seconds).sum();
-    most_instances(other.points.iter()) >= MIN_PART_OF_INSTANCES * whole && of_other >= MIN_PART_OF_LACKING * lacking
-}
-
-fn is_predecessor(other: &Summary, side: &Summary) -> bool {
-    let ran_at_start =
-        other.first_ms < side.first_ms + MAX_PROFILE_MS && other.last_ms >= side.first_ms - MAX_REPLACEMENT_MS;
-    ran_at_start && other.last_ms <= side.last_ms - MAX_PROFILE_MS
-}
-
-fn is_successor(other: &Summary, side: &Summary) -> bool {
-    let ran_at_end =
-        other.last_ms > side.last_ms - MAX_PROFILE_MS && other.first_ms <= side.last_ms + MAX_REPLACEMENT_MS;
-    ran_at_end && other.first_ms >= side.first_ms + MAX_PROFILE_MS
-}
-
-/// Returns the largest number of instances near a time.
-fn instances_around(steps: &[QuantityPoint], step_ms: i64, time_ms: i64) -> f64 {
-    most_instances(steps.iter().filter(|step| (step.time_ms - time_ms).abs() <= MAX_REPLACEMENT_MS + step_ms))
-}
-
-fn most_instances<'a>(steps: impl Iterator<Item = &'a QuantityPoint>) -> f64 {
-    steps.map(|step| step.instances).fold(0.0, f64::max)
-}
-
-fn is_whole(step: &QuantityPoint, all_instances: f64) -> bool {
-    step.instances >= MIN_WHOLE * all_instances
-}
-
-fn instance_seconds<'a>(steps: impl Iterator<Item = &'a QuantityPoint>) -> f64 {
-    steps.map(|step| step.instances * step.seconds).sum()
+fn most_instances<'a>(steps: impl IntoIterator<Item = &'a QuantityPoint>) -> f64 {
+    steps.into_iter().map(|step| step.instances).fold(0.0, f64::max)
 }
 
 #[cfg(test)]
 pub(super) mod tests {
+    use flamestore_flamegraph::quantity::Summary;
+
     use super::*;
 
     /// Has the number of pods in each minute. A pod costs 10.
@@ -138,7 +115,7 @@ pub(super) mod tests {
         }
         let first_ms = points[0].time_ms;
         let last_ms = points[points.len() - 1].time_ms + MINUTE_MS;
-        let instances = most_instances(points.iter());
+        let instances = most_instances(&points);
         let summary = Summary { first_ms, last_ms, instances, ..Summary::default() };
         QuantitySeries { labels: Vec::new(), summary, points }
     }
@@ -148,9 +125,17 @@ pub(super) mod tests {
         version(&Vec::from_iter(pods.chars().map(|digit| f64::from(digit.to_digit(10).unwrap_or(0)))))
     }
 
+    /// Returns `None` if the side keeps all its time.
+    fn time_outside(side: &QuantitySeries, others: &[QuantitySeries]) -> Option<Range<i64>> {
+        let serving = |series| ServingVersion { series, time: RunTime::of(series, MINUTE_MS, |_| true) };
+        let side = serving(side);
+        let time = time_alone(&side, MINUTE_MS, &Vec::from_iter(others.iter().map(serving)), MINUTE_MS);
+        (time != side.time.span()).then_some(time)
+    }
+
     fn minutes(side: &str, others: &[&str]) -> Option<Range<i64>> {
         let others = Vec::from_iter(others.iter().map(|other| digits(other)));
-        time_outside(&digits(side), MINUTE_MS, &others).map(|time| time.start / MINUTE_MS..time.end / MINUTE_MS)
+        time_outside(&digits(side), &others).map(|time| time.start / MINUTE_MS..time.end / MINUTE_MS)
     }
 
     #[test]
@@ -181,24 +166,35 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn scaling_beside_a_canary_or_a_stuck_pod_is_no_rollout() {
-        assert_eq!(minutes("2222288822222", &["      1111111"]), None, "a canary that starts at the peak");
-        assert_eq!(minutes("3333344433333", &["      1111111"]), None, "the same with a low peak");
-        assert_eq!(minutes("2222288822222", &["1111111"]), None, "an old pod that ends at the peak");
-        assert_eq!(minutes("     22222222666666", &["331111111111111"]), None, "the same after its rollout");
+    fn a_canary_is_left_out_if_five_minutes_remain() {
+        assert_eq!(minutes("4444444444444", &["     1111111"]), Some(0..5));
+        assert_eq!(minutes("4444444444444", &["    11111111"]), None);
+        assert_eq!(minutes("4444444444444", &["  111"]), Some(5..13), "a canary that was withdrawn");
+        assert_eq!(minutes("4444444444444", &["    222222222"]), Some(0..4), "half as many pods are no canary");
+    }
+
+    #[test]
+    fn scaling_beside_a_stuck_pod_is_no_rollout() {
+        assert_eq!(minutes("2222288822222", &["1111111111111"]), None);
+        assert_eq!(minutes("     22222222666666", &["3311111111111111111"]), None, "after its rollout");
+    }
+
+    #[test]
+    fn only_another_version_ends_a_stretch() {
+        assert_eq!(minutes("222  22  2222", &["   22  22"]), Some(9..13), "two rollbacks");
+        assert_eq!(minutes("22   2221", &["        122"]), Some(0..8), "an outage");
     }
 
     #[test]
     fn a_rollout_that_has_not_ended_leaves_out_nothing() {
         let mut old = digits("333221");
         old.summary.last_ms -= 30_000;
-        assert_eq!(time_outside(&digits("   112"), MINUTE_MS, &[old]), None);
-        assert_eq!(minutes("33322333", &["   11"]), None, "a canary that was rolled back");
+        assert_eq!(time_outside(&digits("   112"), &[old]), None);
     }
 
     #[test]
     fn a_step_that_lacks_a_part_of_a_pod_is_left_out() {
         let new = version(&[0.0, 1.0, 2.5, 3.0, 3.0, 2.8]);
-        assert_eq!(time_outside(&new, MINUTE_MS, &[digits("321")]), Some(3 * MINUTE_MS..5 * MINUTE_MS));
+        assert_eq!(time_outside(&new, &[digits("321")]), Some(3 * MINUTE_MS..5 * MINUTE_MS));
     }
 }

@@ -1,4 +1,4 @@
-//! Finds the time in which a version ran without load: before and after the switch of a blue/green deploy, or until its rollback.
+//! Finds the time in which a version served, and did not stand by as before and after the switch of a blue/green deploy.
 //!
 //! ```text
 //! minute            1  2  3  4  5  6  7  8
@@ -6,75 +6,45 @@
 //! load of green           0  0  9  9  9  9     serves in minutes 5 to 8
 //! ```
 //!
-//! A side stands by if its instances cost far less than those of the other side at that time, and far less than
+//! A version stands by if its instances cost far less than those of another version at that time, and far less than
 //! in its own remaining time. So a baseline beside a canary that costs ten times as much does not.
-
-use std::ops::Range;
 
 use flamestore_flamegraph::quantity::{QuantityPoint, QuantitySeries};
 
+use super::run_time::RunTime;
+use super::time::MAX_PROFILE_MS;
+
 /// An instance on standby costs less than this part of one that serves. One that has lost half of its load to new pods costs more.
 const MAX_STANDBY_COST: f64 = 0.25;
+/// A version stands by before a switch, after its rollback, and after the next switch. Workers that are busy in turns are idle more often.
+const MAX_STANDBYS: usize = 3;
 
-/// Returns a period without its time on standby at both ends. Only the first and the last time of its summary are adjusted.
-pub(super) fn serving(period: &QuantitySeries, step_ms: i64, of_other_side: &[QuantitySeries]) -> QuantitySeries {
-    of_other_side.iter().fold(period.clone(), |rest, other| serving_beside(&rest, step_ms, other))
+pub(super) fn serving(version: &QuantitySeries, step_ms: i64, other: &QuantitySeries) -> RunTime {
+    let is_idle = |step: &QuantityPoint| {
+        cost_at(other, step.time_ms).is_some_and(|of_other| cost([step]) < MAX_STANDBY_COST * of_other)
+    };
+    let (idle_steps, busy_steps): (Vec<_>, Vec<_>) = version.points.iter().partition(|step| is_idle(step));
+    let is_busy_at = |time_ms: i64| busy_steps.binary_search_by_key(&time_ms, |step| step.time_ms).is_ok();
+    // The step of a switch looks idle, but has some of the load.
+    let is_switch = |step: &QuantityPoint| is_busy_at(step.time_ms - step_ms) || is_busy_at(step.time_ms + step_ms);
+    let standbys = RunTime::of(version, step_ms, is_idle).with_gaps_filled(MAX_PROFILE_MS).intervals().len();
+    let stands_by = standbys <= MAX_STANDBYS && cost(idle_steps) < MAX_STANDBY_COST * median_cost(&busy_steps);
+    RunTime::of(version, step_ms, |step| !stands_by || !is_idle(step) || is_switch(step))
 }
 
-fn serving_beside(side: &QuantitySeries, step_ms: i64, other: &QuantitySeries) -> QuantitySeries {
-    let mut steps = side.points.as_slice();
-    let mut summary = side.summary;
-    if let Some(last_idle) = steps.iter().rposition(|step| is_idle(step, other)) {
-        let (idle, busy) = steps.split_at(last_idle + 1);
-        if is_standby(idle, busy, other) {
-            summary.first_ms = busy[0].time_ms;
-            steps = busy;
-        }
-    }
-    if let Some(first_idle) = steps.iter().position(|step| is_idle(step, other)) {
-        let (busy, idle) = steps.split_at(first_idle);
-        if is_standby(idle, busy, other) {
-            summary.last_ms = busy[first_idle - 1].time_ms + step_ms;
-            steps = busy;
-        }
-    }
-    QuantitySeries { labels: Vec::new(), summary, points: steps.to_vec() }
-}
-
-/// Returns the time on standby between two times in which the side served. Pods that stop, and soon come back under their old
-/// names, can look the same.
-pub(super) fn pause_ms(side: &QuantitySeries, other: &QuantitySeries) -> Option<Range<i64>> {
-    let first_idle = side.points.iter().position(|step| is_idle(step, other))?;
-    let last_idle = side.points.iter().rposition(|step| is_idle(step, other))?;
-    let earlier = &side.points[..first_idle];
-    let idle = &side.points[first_idle..=last_idle];
-    let later = &side.points[last_idle + 1..];
-    let end_ms = later.first()?.time_ms;
-    (is_standby(idle, earlier, other) && is_standby(idle, later, other)).then_some(idle[0].time_ms..end_ms)
-}
-
-fn is_idle(step: &QuantityPoint, other: &QuantitySeries) -> bool {
-    cost_at(other, step.time_ms).is_some_and(|of_other| cost([step]) < MAX_STANDBY_COST * of_other)
-}
-
-/// The means decide, because workers with equal load are also idle in turns.
-fn is_standby(idle: &[QuantityPoint], busy: &[QuantityPoint], other: &QuantitySeries) -> bool {
-    let of_other = Vec::from_iter(idle.iter().filter_map(|step| cost_at(other, step.time_ms)));
-    let mean_of_other = of_other.iter().sum::<f64>() / of_other.len() as f64;
-    !busy.is_empty() && cost(idle) < MAX_STANDBY_COST * cost(busy).min(mean_of_other)
-}
-
-fn cost_at(side: &QuantitySeries, time_ms: i64) -> Option<f64> {
-    if !time_of(side).contains(&time_ms) {
+fn cost_at(version: &QuantitySeries, time_ms: i64) -> Option<f64> {
+    if !(version.summary.first_ms..version.summary.last_ms).contains(&time_ms) {
         return None;
     }
-    let begun = side.points.partition_point(|step| step.time_ms <= time_ms);
-    side.points[..begun].last().map(|step| cost([step]))
+    let begun = version.points.partition_point(|step| step.time_ms <= time_ms);
+    version.points[..begun].last().map(|step| cost([step]))
 }
 
-/// Returns the time from its first profile to its last one.
-pub(super) fn time_of(side: &QuantitySeries) -> Range<i64> {
-    side.summary.first_ms..side.summary.last_ms
+/// Returns 0 without steps.
+fn median_cost(steps: &[&QuantityPoint]) -> f64 {
+    let mut costs = Vec::from_iter(steps.iter().map(|step| cost([*step])));
+    costs.sort_by(f64::total_cmp);
+    costs.get(costs.len() / 2).copied().unwrap_or(0.0)
 }
 
 /// Returns the cost of an instance in some steps.

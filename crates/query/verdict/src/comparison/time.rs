@@ -8,12 +8,11 @@
 //! a canary, +15 %                        0.92 0.92
 //! ```
 //!
-//! So two selections of one service are compared at times of equal load. Each counts in one of its [`periods`], without its time on
-//! [`standby`]. Then:
+//! So two selections of one service are compared at times of equal load, without their time on [`standby`]:
 //!
-//! - If they are concurrent, both count while both ran. Each instance then had the same load. A level keeps all its
-//!   time, because a leak may show only after the canary has been promoted.
-//! - Otherwise each counts outside of its [`rollout`]s. Each side then had the whole load.
+//! - They are concurrent if they ran longer together than one of them ran alone. Both then count in their longest stretch together,
+//!   in which each instance had the same load. A level keeps all its time, because a leak may show only after the canary has been promoted.
+//! - Otherwise each counts in its longest stretch outside of [`rollout`]s. Each side then had the whole load.
 //!
 //! Versions in several deployments overlap without sharing a load. They count outside of their rollout, because a busy cluster may
 //! get one first.
@@ -22,17 +21,24 @@
 
 use std::ops::Range;
 
-use flamestore_compare::{Runs, Side, Sides};
+use flamestore_compare::{Runs, Sides};
 use flamestore_flamegraph::quantity::{Quantities, QuantitySeries};
 use flamestore_model::meaning::is_waiting;
 use flamestore_model::time::MINUTE_MS;
 use flamestore_model::{ProfileType, QuantityKind};
 
-use super::rollout::{self, MAX_PROFILE_MS};
+use super::rollout::{self, ServingVersion};
+use super::run_time::RunTime;
+use super::runs;
 use super::side::SideFacts;
-use super::standby::{self, cost, time_of};
-use super::{are_concurrent, periods, runs};
+use super::standby::{self, cost};
 
+/// Pods send at different times. So a version whose last profile is half a minute older than that of another one has not ended sooner.
+pub(super) const MAX_PROFILE_MS: i64 = MINUTE_MS;
+/// A pod that restarts, or loses a profile of 15 seconds, leaves a shorter gap. A quick rollback leaves a longer one.
+const MIN_GAP_MS: i64 = 30_000;
+/// A JVM sends no lock profile while no thread waits. Its version has stopped only after a gap of this length.
+const MIN_GAP_OF_WAITING_MS: i64 = 10 * MINUTE_MS;
 /// Less time, such as the few seconds between two rollouts, cannot stand for a side.
 const MIN_TIME_MS: i64 = MINUTE_MS;
 /// A single instance has shared its load if it costs less than this part of its former cost. A second pod halves that cost, and a
@@ -48,6 +54,13 @@ pub struct WholeSide<'a> {
     pub step_ms: i64,
     /// The versions of its service that only its conditions on version labels keep out.
     pub other_versions: &'a [QuantitySeries],
+}
+
+/// Decides which steps of a version count as time with load.
+#[derive(Clone, Copy)]
+struct ServingRules {
+    may_stand_by: bool,
+    min_gap_ms: i64,
 }
 
 /// Returns the part of its range for each side that does not count whole. `select_other_instances` is false if the sides have one
@@ -66,32 +79,23 @@ pub fn narrowed(
     let is_one_deployment = before.facts.labels.deployments.union(&after.facts.labels.deployments).count() <= 1;
     let share_load = is_one_service && is_one_deployment;
     let is_rate = QuantityKind::of(profile_type) == QuantityKind::Rate;
-    let may_stand_by = share_load && is_rate && !is_waiting(profile_type);
-    let others = Sides { before: after, after: before };
-    let own_periods =
-        Sides::from_fn(|side| sides[side].periods(share_load.then_some(&others[side].quantities.total), may_stand_by));
-    let Some(compared) = periods::compared(own_periods.as_ref().map(Vec::as_slice)) else { return Sides::default() };
-    let serving = if may_stand_by {
-        Sides {
-            before: standby::serving(compared.before, before.step_ms, &own_periods.after),
-            after: standby::serving(compared.after, after.step_ms, &own_periods.before),
-        }
-    } else {
-        compared.map(QuantitySeries::clone)
+    let rules = ServingRules {
+        may_stand_by: share_load && is_rate && !is_waiting(profile_type),
+        min_gap_ms: if is_waiting(profile_type) { MIN_GAP_OF_WAITING_MS } else { MIN_GAP_MS },
     };
+    let serving = Sides { before: before.serving_beside(after, rules), after: after.serving_beside(before, rules) };
     // The stacks of a profile count at its start, so a shorter time may have none.
     let min_ms = MIN_TIME_MS.max(before.quantities.longest_profile_ms).max(after.quantities.longest_profile_ms);
-    let is_long_enough = |time: &Range<i64>| time.end - time.start >= min_ms;
-    let concurrent = are_concurrent(serving.as_ref().map(|side| side.summary));
+    let together = time_together(serving.as_ref().map(|side| &side.time));
+    let is_in_several_deployments = is_one_service && !is_one_deployment;
     Sides::from_fn(|side| {
-        let time = if !concurrent || (is_one_service && !is_one_deployment) {
-            rollout::time_outside(&serving[side], sides[side].step_ms, &sides[side].other_periods(may_stand_by))
-        } else if share_load && is_rate {
-            Some(shared_time(&serving, side))
-        } else {
-            None
+        let own = serving[side].time.span();
+        let time = match &together {
+            Some(shared) if share_load && is_rate => with_close_ends(shared, &own),
+            Some(_) if !is_in_several_deployments => own.clone(),
+            _ => rollout::time_alone(&serving[side], sides[side].step_ms, &sides[side].others_serving(rules), min_ms),
         };
-        let time = time.into_iter().chain([time_of(&serving[side])]).find(is_long_enough)?;
+        let time = [time, own].into_iter().find(|time| time.end - time.start >= min_ms)?;
         sides[side].range_within(time)
     })
 }
@@ -111,49 +115,58 @@ fn has_shared_load(baseline: WholeSide<'_>, other: WholeSide<'_>) -> bool {
     !alone.is_empty() && !beside.is_empty() && cost(beside) < MAX_SHARED_COST * cost(alone)
 }
 
-/// Returns the time in which both sides ran. Pods send at different times, so a side keeps an end that is only a little longer.
-fn shared_time(sides: &Sides<QuantitySeries>, side: Side) -> Range<i64> {
-    let own = time_of(&sides[side]);
-    let from_ms = sides.before.summary.first_ms.max(sides.after.summary.first_ms);
-    let until_ms = sides.before.summary.last_ms.min(sides.after.summary.last_ms);
-    let start = if from_ms - own.start < MAX_PROFILE_MS { own.start } else { from_ms };
-    let end = if own.end - until_ms < MAX_PROFILE_MS { own.end } else { until_ms };
+/// Returns the longest stretch in which both sides ran, or `None` if each has a longer one without the other.
+fn time_together(Sides { before, after }: Sides<&RunTime>) -> Option<Range<i64>> {
+    let only_before = before.without(after);
+    let only_after = after.without(before);
+    let both = before.without(&only_before);
+    let together = both.longest_within(&RunTime::from(both.span()).without(&only_before).without(&only_after));
+    let alone_ms = |side: &RunTime, other| side.longest_within(&RunTime::from(side.span()).without(other)).total_ms();
+    let min_ms = alone_ms(before, after).min(alone_ms(after, before)).max(1);
+    (together.total_ms() >= min_ms).then(|| together.span())
+}
+
+/// Pods send at different times, so a side keeps an end that is only a little beyond the shared time.
+fn with_close_ends(shared: &Range<i64>, own: &Range<i64>) -> Range<i64> {
+    let start = if shared.start - own.start < MAX_PROFILE_MS { own.start } else { shared.start };
+    let end = if own.end - shared.end < MAX_PROFILE_MS { own.end } else { shared.end };
     start..end
 }
 
-impl WholeSide<'_> {
+impl ServingRules {
+    fn apply<'a>(self, series: &'a QuantitySeries, step_ms: i64, beside: &QuantitySeries) -> ServingVersion<'a> {
+        let time = if self.may_stand_by {
+            standby::serving(series, step_ms, beside)
+        } else {
+            RunTime::of(series, step_ms, |_| true)
+        };
+        ServingVersion { series, time: time.with_gaps_filled(self.min_gap_ms) }
+    }
+}
+
+impl<'a> WholeSide<'a> {
     fn runs_at(self, time_ms: i64) -> bool {
         let steps = &self.quantities.total.points;
         let begun = steps.partition_point(|step| step.time_ms <= time_ms);
         steps[..begun].last().is_some_and(|step| time_ms < step.time_ms + self.step_ms)
     }
 
-    /// `other_side` is set if it shares the load.
-    fn periods(self, other_side: Option<&QuantitySeries>, may_stand_by: bool) -> Vec<QuantitySeries> {
-        let own = &self.quantities.total;
-        let standby_ms = if may_stand_by { other_side.and_then(|other| standby::pause_ms(own, other)) } else { None };
-        let mut others = Vec::from_iter(self.other_versions);
-        others.extend(other_side);
-        periods::split(own, self.step_ms, standby_ms, &others)
+    fn serving_beside(self, other: WholeSide<'_>, rules: ServingRules) -> ServingVersion<'a> {
+        // Only a version stops and comes back. The gaps of another selection, such as a customer, are times without load.
+        let min_gap_ms = if self.other_versions.is_empty() { i64::MAX } else { rules.min_gap_ms };
+        ServingRules { min_gap_ms, ..rules }.apply(&self.quantities.total, self.step_ms, &other.quantities.total)
     }
 
-    /// Returns the periods of all other versions.
-    fn other_periods(self, may_stand_by: bool) -> Vec<QuantitySeries> {
-        let own = &self.quantities.total;
-        let mut all = Vec::new();
-        for version in self.other_versions {
-            let standby_ms = if may_stand_by { standby::pause_ms(version, own) } else { None };
-            all.extend(periods::split(version, self.step_ms, standby_ms, &[own]));
-        }
-        all
+    fn others_serving(self, rules: ServingRules) -> Vec<ServingVersion<'a>> {
+        self.other_versions.iter().map(|other| rules.apply(other, self.step_ms, &self.quantities.total)).collect()
     }
 
     /// Moves those ends of the range at which `time` leaves out data. Returns `None` if it leaves out none.
     fn range_within(self, time: Range<i64>) -> Option<Range<i64>> {
         let whole = self.facts.range_ms.clone()?;
-        let data = time_of(&self.quantities.total);
-        let start = if time.start > data.start { time.start } else { whole.start };
-        let end = if time.end < data.end { time.end } else { whole.end };
+        let data = self.quantities.total.summary;
+        let start = if time.start > data.first_ms { time.start } else { whole.start };
+        let end = if time.end < data.last_ms { time.end } else { whole.end };
         (whole != (start..end)).then_some(start..end)
     }
 }
@@ -225,22 +238,33 @@ mod tests {
     }
 
     #[test]
-    fn a_canary_counts_beside_the_period_of_its_baseline() {
-        assert_eq!(minutes(digits("444444444"), digits(" 11  111"), true), [Some(5..8), Some(5..20)], "tried twice");
-        let old = digits("44444   4444");
-        let canary = digits("          11");
-        let third = digits("     444");
-        let others = [&third];
-        let periods = Sides { before: &old, after: &canary }.map(|it| periods::split(it, MINUTE_MS, None, &others));
-        let compared = periods::compared(periods.as_ref().map(Vec::as_slice)).unwrap();
-        assert_eq!(time_of(compared.before), 8 * MINUTE_MS..12 * MINUTE_MS, "after the rollback of a third version");
+    fn a_canary_that_is_tried_twice_counts_in_its_longer_attempt() {
+        assert_eq!(minutes(digits("444444444"), digits(" 11  111"), true), [Some(5..8), Some(5..20)]);
+    }
+
+    #[test]
+    fn a_withdrawn_attempt_does_not_lower_the_baseline() {
+        assert_eq!(minutes(digits("444444444"), digits(" 444     44444"), true), [Some(4..20), Some(9..20)]);
+    }
+
+    #[test]
+    fn a_rollback_in_one_cluster_is_left_out() {
+        let rolled_back = minutes_in(&["eu", "us"], digits("444   22222"), digits("   44422222"), true);
+        assert_eq!(rolled_back, [Some(-1..3), Some(-1..6)]);
+    }
+
+    #[test]
+    fn a_second_switch_of_blue_and_green_has_no_time_on_standby() {
+        let blue = version("44444444444444444444", "99999911111999911111");
+        let green = version(" 4444444444444444444", "1111199999111199999");
+        assert_eq!(minutes(blue, green, true), [Some(-1..5), Some(16..20)]);
     }
 
     #[test]
     fn pods_that_stand_by_until_a_rollback_do_not_count() {
-        let blue = version("44444444444", "99911199999");
-        let green = version("  444444", "199911");
-        assert_eq!(minutes(blue, green, true), [Some(8..20), Some(3..6)]);
+        let blue = version("44444444444444444", "99999111119999999");
+        let green = version("   444444444", "119999911");
+        assert_eq!(minutes(blue, green, true), [Some(11..20), Some(6..9)]);
     }
 
     #[test]
@@ -261,7 +285,7 @@ mod tests {
     fn pods_on_standby_do_not_count() {
         let blue = version("44444444", "99991111");
         let green = version("   44444", "   19999");
-        assert_eq!(minutes(blue, green, true), [Some(-1..3), Some(4..20)]);
+        assert_eq!(minutes(blue, green, true), [Some(-1..3), Some(5..20)]);
         let workers = minutes(version("44444444", "90000900"), version("11111111", "09000009"), true);
         assert_eq!(workers, [None, None], "workers that are busy in turns");
         let baseline = version("44444444", "11111111");

@@ -73,7 +73,7 @@ fn judge_cost(condition: &GateCondition, report: &Report) -> ConditionResult {
     let total_words = figures::change_words(Basis::Total, total);
     if total <= noise {
         results::passes(condition, format!("{}; {total_words} is within noise", growth.text))
-    } else if condition.holds(slower_percent(report)) {
+    } else if condition.holds(slower_percent(report) + faster_percent(report)) {
         results::holds(condition, growth.found, format!("{total_words} in more instances; {}", growth.text))
     } else {
         let why = "does not count, because the further instances may serve more load";
@@ -151,6 +151,11 @@ fn growth_of_cost(report: &Report) -> Growth {
 
 fn slower_percent(report: &Report) -> f64 {
     slower_rows(report).map(|row| 100.0 * row.change).sum()
+}
+
+/// It is negative.
+fn faster_percent(report: &Report) -> f64 {
+    evidence::rows(report).iter().filter(|row| row.kind == RowKind::Faster).map(|row| 100.0 * row.change).sum()
 }
 
 /// Returns 0 for a change within noise.
@@ -249,8 +254,14 @@ mod tests {
         // Each instance costs as much as before, and the function adds 20 %.
         let scaled = Report { change: Some(0.0), total_change: Some(0.2), total_noise: Some(0.01), ..service() };
         assert_eq!(["cost>19%", "cost>21%"].map(|text| result(text, &scaled).outcome), [Holds, Passes]);
+        let mut offset = scaled.clone();
+        let mut faster = offset.rows[0].clone();
+        faster.kind = RowKind::Faster;
+        faster.change = -0.2;
+        offset.rows.push(faster);
         for (report, why) in [
             (Report { rows: Vec::new(), ..scaled.clone() }, "; total +20.0% does not count, because"),
+            (offset, "; total +20.0% does not count, because"),
             (Report { total_noise: Some(0.3), ..scaled }, "; total +20.0% is within noise"),
         ] {
             let passed = result("cost>5%", &report);
