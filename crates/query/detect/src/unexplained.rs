@@ -21,7 +21,9 @@ const MAX_LISTED: usize = 8;
 /// them.
 const MIN_GROWTH: f64 = 0.05;
 
-/// The `cost` of a candidate is the whole cost of its version.
+/// A candidate has no size yet. Its `cost` is the whole cost of its version, and its `measured` change has only the work
+/// that it took over from the old instances. The caller keeps that as the part of other functions, and adds the growth
+/// of the requests' cost.
 pub(crate) fn deploys(fleet: &Fleet, deploys: &[Deploy]) -> Vec<Finding> {
     let candidates = deploys.iter().rev().enumerate().filter_map(|(age, deploy)| candidate(fleet, deploy, age == 0));
     candidates.take(MAX_LISTED).collect()
