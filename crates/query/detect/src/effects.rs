@@ -7,7 +7,7 @@ use flamestore_compare::{MIN_CAUSE, Sides};
 use flamestore_flamegraph::Tree;
 use flamestore_model::frame::{CodeKind, Frame, OwnCode, RuntimeWork};
 use flamestore_model::senders::WarmUp;
-use flamestore_report::regressions::{RuntimeEffect, SAME_START_MS};
+use flamestore_report::regressions::RuntimeEffect;
 
 use crate::finding::Finding;
 use crate::function_shares::{FunctionShares, Key, values_without};
@@ -67,9 +67,8 @@ pub(crate) fn with_effects(found: Vec<Finding>) -> Vec<Finding> {
 
 /// An effect that goes on cannot come from a cause that has ended. Any changed code can make a JIT compiler work.
 fn explains(cause: &Finding, effect: &Finding) -> bool {
-    cause.version == effect.version
+    cause.identity().is_of_same_change(&effect.identity())
         && (cause.cost >= MIN_CAUSE_OF_EFFECT * effect.cost || effect.work() == Some(RuntimeWork::Compilation))
-        && cause.since_ms.abs_diff(effect.since_ms) <= SAME_START_MS
         && (cause.ended_ms.is_none() || effect.ended_ms.is_some())
 }
 

@@ -317,8 +317,13 @@ impl Findings {
     fn note(&mut self, candidate: &Candidate, analysis: &[Candidate], now_ms: i64) {
         let seen = &candidate.regression;
         let is_related = |known: &Tracked| known.regression.id == seen.id || known.resembles(seen);
+        if candidate.is_far_below_limit && !has_ended(candidate) {
+            // The size that alerted has not lasted, so the notice takes its place.
+            let alerts = |known: &Tracked| known.is_open() && !known.regression.is_notice;
+            self.tracked.retain(|known| !(alerts(known) && is_same_regression(&known.regression, seen)));
+        }
         if seen.is_notice {
-            // It must neither end nor rename a finding that alerts.
+            // Any other notice must neither end nor rename a finding that alerts.
             let is_regression = |known: &Regression| !known.is_notice && known.state != RegressionState::Resolved;
             if self.tracked.iter().any(|known| is_regression(&known.regression) && is_related(known)) {
                 return;

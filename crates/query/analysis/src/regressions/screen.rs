@@ -13,6 +13,7 @@ use flamestore_model::kubernetes::WORKLOAD_LABEL;
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, Kind, Matcher, Selector, SeriesPoints, TreeQuery};
 use flamestore_report::regressions::Regression;
+use flamestore_verdict::regressions::relevance;
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
@@ -84,6 +85,9 @@ pub struct Candidate {
     pub detected: Finding,
     /// The result for the newest profiles alone.
     pub recheck: Recheck,
+    /// It is a notice, and so small that an alert for its earlier size ends.
+    #[serde(default)]
+    pub is_far_below_limit: bool,
 }
 
 /// Asks whether the newest profiles still show a regression.
@@ -188,6 +192,7 @@ impl Session {
         }
         // A notice must not hide an open regression of its function.
         found.sort_by_key(|(detected, one)| (one.is_notice || one.ended_ms.is_some(), Reverse(detected.since_ms)));
+        let all = Vec::from_iter(found.iter().map(|(detected, _)| detected.clone()));
         let mut candidates: Vec<Candidate> = Vec::new();
         for (detected, regression) in found {
             let source =
@@ -198,7 +203,8 @@ impl Session {
                     Some(_) => Recheck::Ended,
                     None => source.recheck(&detected, until_ms).await?,
                 };
-                candidates.push(Candidate { regression, detected, recheck });
+                let is_far_below_limit = relevance::is_far_below_limit(&detected, &all, self.limits.min_regression);
+                candidates.push(Candidate { regression, detected, recheck, is_far_below_limit });
             }
         }
         Ok(candidates)

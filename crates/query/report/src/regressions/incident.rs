@@ -61,7 +61,9 @@ impl Regression {
             && lasts_into(other, self)
     }
 
-    /// Returns whether one deploy or one moment has brought both findings.
+    /// Returns whether one deploy or one moment has brought both findings. That is wider than
+    /// [one change](super::FindingIdentity::is_of_same_change): a feature flag beside a deploy shares its alert, but must not
+    /// count towards the size that fails its rollout.
     pub fn has_origin_of(&self, other: &Regression) -> bool {
         let starts_together = self.since_ms.abs_diff(other.since_ms) <= SAME_START_MS;
         let has_leak = self.kind == RegressionKind::Growth || other.kind == RegressionKind::Growth;

@@ -37,10 +37,15 @@ pub enum Relation {
 }
 
 impl FindingIdentity<'_> {
+    /// Returns whether one deploy, or one change without a deploy, has caused both findings.
+    pub fn is_of_same_change(&self, other: &FindingIdentity<'_>) -> bool {
+        self.version == other.version && self.since_ms.abs_diff(other.since_ms) <= SAME_START_MS
+    }
+
     pub fn relation(&self, other: &FindingIdentity<'_>) -> Relation {
         let starts_together = self.since_ms.abs_diff(other.since_ms) <= SAME_START_MS;
         let has_same_version = self.version == other.version;
-        let is_same_event = self.profile_type == other.profile_type && has_same_version && starts_together;
+        let is_same_event = self.profile_type == other.profile_type && self.is_of_same_change(other);
         let is_namesake = self.function == other.function && are_other_files(self.file, other.file);
         let has_same_place = !is_namesake && (self.place == other.place || self.has_function_of(other));
         let has_same_course = self.is_leak == other.is_leak && self.is_gradual == other.is_gradual;

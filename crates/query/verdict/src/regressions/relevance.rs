@@ -15,10 +15,12 @@
 //! | +8 % | −10 % | −17 % | a regression |
 //!
 //! Leaks and waiting are no parts of a cost, so these rules do not apply to them.
+//!
+//! A finding that has alerted becomes a notice again only if it [fails them at half of the limit](is_far_below_limit).
 
-use flamestore_detect::{Detection, Finding};
+use flamestore_detect::{Detection, Evidence, Finding};
 use flamestore_model::frame::RuntimeWork;
-use flamestore_report::regressions::{MeasuredChange, SAME_START_MS, percent};
+use flamestore_report::regressions::{MeasuredChange, percent};
 
 use super::details::has_function;
 use crate::traffic::changes::Changes;
@@ -72,6 +74,39 @@ pub fn apply<E>(detection: &mut Detection<E>, min_change: f64) {
     }
 }
 
+/// Keeps one of the steps that have raised a function further and further, because they share an id. It follows [`apply`], so
+/// that no notice replaces a regression.
+pub fn keep_one_step_of_each_function<E>(detection: &mut Detection<E>) {
+    let all = [detection.regressions.as_slice(), &detection.notices].concat();
+    let stays = |found: &Finding| !all.iter().any(|other| takes_place_of(other, found));
+    detection.regressions.retain(stays);
+    detection.notices.retain(stays);
+}
+
+/// The latest open regression stays, because the earlier ones may be accepted. Without one, the largest step stays.
+fn takes_place_of(found: &Finding, other: &Finding) -> bool {
+    let is_step = |one: &Finding| matches!(one.evidence, Evidence::Share { .. });
+    if !is_step(found) || !is_step(other) || (&found.function, &found.version) != (&other.function, &other.version) {
+        return false;
+    }
+    let alerts = |one: &Finding| !one.is_notice() && one.ended_ms.is_none();
+    match (alerts(found), alerts(other)) {
+        (true, true) => found.since_ms > other.since_ms,
+        (true, false) => true,
+        (false, true) => false,
+        (false, false) => found.change > other.change,
+    }
+}
+
+/// Returns whether a finding would be a notice for its size even at half of the limit. Its alert then ends, as that of a
+/// cause that added 6 % in its first minutes and 1 % since. One that varies between 4 and 6 % keeps its alert. `all` are the
+/// findings of its analysis.
+pub fn is_far_below_limit(found: &Finding, all: &[Finding], min_change: f64) -> bool {
+    let unjudged = |one: &Finding| Finding { notice_reason: None, ..one.clone() };
+    let causes = Vec::from_iter(all.iter().map(unjudged));
+    found.is_notice() && !unjudged(found).is_notice() && why_notice(found, &causes, min_change / 2.0).is_some()
+}
+
 /// Applies the rules to a finding that has the whole change of its version.
 pub fn judged_alone(found: Finding, min_change: f64) -> Finding {
     Finding { notice_reason: why_notice(&found, std::slice::from_ref(&found), min_change), ..found }
@@ -82,7 +117,7 @@ fn why_notice(found: &Finding, all: &[Finding], min_change: f64) -> Option<Strin
     if found.leak().is_some() || found.waiting().is_some() {
         return None;
     }
-    let causes = all.iter().filter(|other| !other.is_notice() && is_of_same_change(found, other));
+    let causes = all.iter().filter(|other| !other.is_notice() && adds_to(other, found));
     if causes.map(change_with_effects).sum::<f64>() < min_change {
         return Some(format!("the causes of this change add less than {} %", (min_change * 1000.0).round() / 10.0));
     }
@@ -108,9 +143,8 @@ fn change_of_whole_cost(found: &Finding) -> Option<f64> {
 
 /// A cause that was fixed adds nothing to one that lasts. A growth of all functions adds nothing to a single one, which would
 /// otherwise be blamed for it.
-fn is_of_same_change(found: &Finding, other: &Finding) -> bool {
-    found.version == other.version
-        && found.since_ms.abs_diff(other.since_ms) <= SAME_START_MS
+fn adds_to(other: &Finding, found: &Finding) -> bool {
+    found.identity().is_of_same_change(&other.identity())
         && (other.ended_ms.is_none() || found.ended_ms.is_some())
         && (has_function(other) || !has_function(found))
 }
@@ -125,7 +159,7 @@ fn change_with_effects(cause: &Finding) -> f64 {
 #[cfg(test)]
 mod tests {
     use flamestore_compare::Sides;
-    use flamestore_detect::{Evidence, LoadChange, Sufficiency};
+    use flamestore_detect::{LoadChange, Sufficiency};
     use flamestore_report::regressions::{RuntimeEffect, Waiting};
 
     use super::*;
@@ -175,10 +209,40 @@ mod tests {
         let second = cause(0.04, 0.07);
         assert_eq!(with(second.clone()), 2);
         assert_eq!(with(Finding { version: Some("3".into()), ..second.clone() }), 0);
+        assert_eq!(with(Finding { version: None, ..second.clone() }), 0, "a feature flag is not the version's fault");
         assert_eq!(with(Finding { since_ms: 3_600_000, ..second.clone() }), 0);
         assert_eq!(with(Finding { notice_reason: Some(MAY_BE_TRAFFIC.into()), ..second.clone() }), 0);
         let fixed = judged(&[cause(0.03, 0.07), Finding { ended_ms: Some(1), ..second }], 0.05);
         assert_eq!([fixed.notices[0].ended_ms, fixed.regressions[0].ended_ms], [None, Some(1)]);
+    }
+
+    #[test]
+    fn a_further_step_takes_the_place_of_the_first_if_it_would_alert_by_itself() {
+        let later = |change: f64| Finding { since_ms: 4 * 3_600_000, ..cause(change, change) };
+        let kept = |first: f64, second: Finding| {
+            let mut detection = judged(&[cause(first, first), second], 0.05);
+            keep_one_step_of_each_function(&mut detection);
+            Vec::from_iter(detection.regressions.iter().chain(&detection.notices).map(|one| one.change))
+        };
+        assert_eq!([0.1, 0.051, 0.049].map(|change| kept(0.3, later(change))), [[0.1], [0.051], [0.3]]);
+        assert_eq!(kept(0.3, Finding { ended_ms: Some(i64::MAX), ..later(0.5) }), [0.3]);
+        assert_eq!(kept(0.3, Finding { notice_reason: Some(MAY_BE_TRAFFIC.into()), ..later(0.5) }), [0.3]);
+        assert_eq!([0.01, 0.04, 0.3].map(|change| kept(0.03, later(change))), [[0.03], [0.04], [0.3]]);
+        assert_eq!(kept(0.3, Finding { version: None, ..later(0.1) }), [0.3, 0.1]);
+    }
+
+    #[test]
+    fn an_alert_ends_only_below_half_of_the_limit() {
+        let ends = |found: &[Finding]| {
+            let Detection { regressions, notices, .. } = judged(found, 0.05);
+            let all = [notices, regressions].concat();
+            is_far_below_limit(&all[0], &all, 0.05)
+        };
+        assert_eq!([0.024, 0.026, 0.06].map(|change| ends(&[cause(change, change)])), [true, false, false]);
+        assert_eq!([0.012, 0.013].map(|whole| ends(&[cause(0.06, whole)])), [true, false]);
+        assert!(!ends(&[cause(0.02, 0.04), cause(0.02, 0.04)]), "the causes add up");
+        let evidence = Evidence::Share { work: None, is_certain: false };
+        assert!(!ends(&[Finding { evidence, ..cause(0.2, 0.2) }]), "a doubt is no smaller size");
     }
 
     #[test]

@@ -33,7 +33,8 @@ fn candidate(function: &str, version: Option<&str>) -> Candidate {
         ..Regression::default()
     };
     let regression = Regression { group: group(&regression), ..regression };
-    Candidate { regression, detected: serde_json::from_value(detected).unwrap(), recheck: Recheck::Holds }
+    let detected = serde_json::from_value(detected).unwrap();
+    Candidate { regression, detected, recheck: Recheck::Holds, is_far_below_limit: false }
 }
 
 fn encode(change: impl FnOnce(&mut Candidate)) -> Candidate {

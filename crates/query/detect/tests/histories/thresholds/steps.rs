@@ -38,6 +38,33 @@ fn a_quarter_of_an_hour_at_the_old_share_ends_only_a_clear_rise() {
 }
 
 #[test]
+fn a_rise_that_only_the_first_minutes_of_a_version_had_ends_even_if_it_is_small() {
+    let until = |age: usize, early_minutes: usize| {
+        let with_cart = |cost: f64| Stacks::usual(0.8).with("my.cart", cost);
+        let new = |at| with_cart(within(2 * HOUR..2 * HOUR + early_minutes, at, 0.26, 0.21));
+        Script::new(SHARES).pods(3, "1", 0..2 * HOUR, |_| with_cart(0.2)).pods(3, "2", 2 * HOUR..2 * HOUR + age, new)
+    };
+    let state = |early_minutes: usize| {
+        let later = until(early_minutes + 15, early_minutes);
+        now(recheck(&later, later.measure(), &until(early_minutes, early_minutes).only(), later.end_ms()))
+    };
+    assert_eq!([8, HOUR].map(state), [Recheck::Ended, Recheck::Holds]);
+}
+
+#[test]
+fn a_smaller_second_step_or_restart_is_found_beside_the_first() {
+    // An instance goes from 1 to 1.3 cores, and then to 1.43.
+    let stacks = |at: usize| Stacks::usual(0.9).with("my.cart", [0.1, 0.4, 0.53][at / (5 * HOUR)]);
+    let running = Script::new(SHARES).pods(3, "1", 0..15 * HOUR, stacks);
+    let lives = [0, 5, 10].map(|hour| hour * HOUR..(hour + 5) * HOUR);
+    let restarted = lives.into_iter().fold(Script::new(SHARES), |all, life| all.pods(3, "1", life, stacks));
+    for script in [running, restarted] {
+        let percents = script.findings().into_iter().map(|found| (100.0 * found.change).round());
+        assert_eq!(Vec::from_iter(percents), [30.0, 10.0]);
+    }
+}
+
+#[test]
 fn a_service_with_less_than_two_seconds_of_cpu_time_in_an_hour_is_not_judged() {
     let sufficiency = |seconds: f64| {
         let stacks = |_| Stacks::default().with("my.list", seconds / 3600.0);

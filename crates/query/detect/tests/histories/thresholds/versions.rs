@@ -91,6 +91,14 @@ fn a_function_that_has_doubled_hides_no_second_regression() {
     assert_eq!(deploy(|_| stacks(1.0, 1.0), |_| stacks(2.0, 1.3)).found(), "my.cart my.list");
 }
 
+#[test]
+fn a_second_cause_is_found_only_if_its_share_rises_beside_the_first() {
+    let stacks = |cart: f64, list: f64| Stacks::usual(0.8).with("my.cart", cart).with("my.list", list);
+    // The share of `my.list` goes from 10 to 9.7 or 12.5 %.
+    let found = |list: f64| deploy(|_| stacks(0.1, 0.1), |_| stacks(0.6, list)).found();
+    assert_eq!([0.15, 0.2].map(found), ["my.cart", "my.cart my.list"]);
+}
+
 /// Returns the notices of a deploy that moves most functions by 30 %. It adds some cores to `my.cart`, which had 0.3 of 1.
 fn notices_of_upgrade(load: f64, added: f64) -> Vec<String> {
     let old = |_| Stacks::usual(0.7).with("my.cart", 0.3);
@@ -130,8 +138,36 @@ fn the_measured_change_of_a_deploy_leaves_out_the_first_five_minutes() {
         assert_eq!(measured.ranges.map(|[_, after]| minute(after.from_ms)), Some(DEPLOY + 5));
         (100.0 * measured.change).round()
     };
-    // One of the eight measured minutes then has 2.4 cores, and the others 1.2.
-    assert_eq!([5, 6].map(whole_change), [20.0, 35.0]);
+    // One of the 25 measured minutes then has 2.4 cores, and the others 1.2.
+    assert_eq!([5, 6].map(whole_change), [20.0, 25.0]);
+}
+
+/// Returns the measured percent of a version that needs a fifth more, and the minutes of both sides that give it. The old
+/// version starts in the minute `start`.
+fn measured_at_load(start: usize, load: impl Fn(usize) -> f64) -> (f64, [usize; 2]) {
+    let stacks = |at: usize, cart: f64| Stacks::usual(0.9 * load(at)).with("my.cart", cart * load(at));
+    let old = Script::new(SHARES).pods(3, "1", start..DEPLOY, |at| stacks(at, 0.1));
+    let measured = old.pods(3, "2", DEPLOY..END, |at| stacks(at, 0.3)).only().measured.unwrap();
+    let minutes = measured.ranges.unwrap().map(|range| minute(range.until_ms) - minute(range.from_ms));
+    ((100.0 * measured.change).round(), minutes)
+}
+
+#[test]
+fn a_size_has_all_steady_minutes_so_a_few_busy_ones_hardly_move_it() {
+    // 1.2 · (1 + 0.05 · 8 / 25). The eight busy minutes alone give 26 %.
+    assert_eq!(measured_at_load(0, |at| within(DEPLOY + 5..DEPLOY + 13, at, 1.05, 1.0)), (22.0, [25, 25]));
+}
+
+#[test]
+fn a_size_has_only_the_nearest_minutes_while_the_traffic_rises() {
+    // 1.2 · 1.0425 / 0.9725. The longest parts give 40 %.
+    assert_eq!(measured_at_load(0, |at| 0.4 + 0.005 * at as f64), (29.0, [8, 8]));
+}
+
+#[test]
+fn a_size_leaves_out_the_warm_up_of_a_young_baseline() {
+    let start = DEPLOY - 30;
+    assert_eq!(measured_at_load(start, |at| within(start..start + 15, at, 1.5, 1.0)), (20.0, [14, 25]));
 }
 
 #[test]

@@ -153,6 +153,19 @@ fn notice_with_rise(rise: f64) -> Candidate {
     found
 }
 
+#[test]
+fn only_a_far_smaller_size_of_the_same_cause_ends_its_alert() {
+    let tiny = Candidate { is_far_below_limit: true, ..notice_with_rise(0.01) };
+    let mut later_step = tiny.clone();
+    later_step.regression.since_ms = 200 * MINUTE;
+    for (notice, alerts) in [(tiny, 0), (notice_with_rise(0.04), 1), (later_step, 1)] {
+        let mut findings = Findings::default();
+        find(&mut findings, &[with_rise("encode", 0.06)], 65);
+        find(&mut findings, &[notice], 250);
+        assert_eq!((findings.listed().count(), firing(&findings).len()), (1, alerts));
+    }
+}
+
 fn with_accepted_notice() -> Findings {
     let mut findings = Findings::default();
     find(&mut findings, &[notice_with_rise(0.03)], 70);
