@@ -1,10 +1,14 @@
 //! Turns a suspect into a finding, with the measured change of the cost and its parts.
 //!
 //! If an instance costs 30 % more, that can be 15 % in the suspect, 5 % in other suspects, 4 % in the garbage collector
-//! and 6 % more load. The whole change is measured in the minutes [next to it](nearest_parts), and divided by the
-//! shares.
+//! and 6 % more load. The whole change is measured in the totals of the timeline, and divided by the shares.
+//!
+//! More time has less noise, but also more drift of the traffic. So the [longest parts](longest_parts) of both sides are
+//! measured, unless their load differs more than that of the minutes [next to the change](nearest_parts).
 
 use flamestore_compare::{STEADIER, Sides};
+use flamestore_model::senders::WarmUp;
+use flamestore_report::INTERVAL_SCORE;
 use flamestore_report::regressions::{InstanceCount, MeasuredChange, MeasuredRange};
 
 use super::Contrast;
@@ -26,6 +30,14 @@ pub(crate) struct Exposure {
     /// Those like the second side, such as all that run the slower version. Not all of them need have the change.
     pub(crate) exposed: f64,
     pub(crate) total: f64,
+}
+
+/// The change of the whole cost between a part of each side.
+struct Measurement {
+    parts: Sides<Window>,
+    cost_ratio: f64,
+    /// The ratio is that of the sum of all instances, and not that of one.
+    is_of_all_instances: bool,
 }
 
 impl Contrast {
@@ -65,15 +77,7 @@ impl Contrast {
         if self.is_warming_up {
             return self.change_of_causes(suspect);
         }
-        let parts = nearest_parts(fleet, self.windows.as_ref());
-        let ratio_of_one = parts.as_ref().map(|part| part.load.per_instance()).ratio();
-        let ratio_of_all = parts.as_ref().map(|part| part.load.mean()).ratio();
-        // An autoscaler spreads the same load over more instances, each of which then costs as much as before. So the
-        // sum of all instances is measured instead if its load is much steadier.
-        let load_change = |cost_ratio: f64| self.load_ratio_with(cost_ratio).ln().abs();
-        let is_of_all_instances = STEADIER * load_change(ratio_of_all) < load_change(ratio_of_one);
-        let cost_ratio = if is_of_all_instances { ratio_of_all } else { ratio_of_one };
-
+        let Measurement { parts, cost_ratio, is_of_all_instances } = self.best_measurement(fleet);
         let in_mean_instance = suspect.part * cost_ratio;
         let in_affected_instance = in_mean_instance / suspect.affected;
         let others = self.suspects.iter().filter(|other| other.function != suspect.function && !other.is_of_runtime());
@@ -92,6 +96,26 @@ impl Contrast {
         }
     }
 
+    /// Prefers the longest parts, unless their load differs more, beyond sampling. If the unchanged stacks cost 1 % more
+    /// in the nearest minutes and 8 % more in the longest parts, the traffic has drifted.
+    fn best_measurement(&self, fleet: &Fleet) -> Measurement {
+        let nearest = self.measurement(nearest_parts(fleet, self.windows.as_ref()));
+        let longest = self.measurement(longest_parts(fleet, self.windows.as_ref(), &nearest.parts));
+        let noise = INTERVAL_SCORE * (1.0 / self.shares.before.samples + 1.0 / self.shares.after.samples).sqrt();
+        let is_steady = self.load_change_with(longest.cost_ratio) <= self.load_change_with(nearest.cost_ratio) + noise;
+        if is_steady { longest } else { nearest }
+    }
+
+    /// An autoscaler spreads the same load over more instances, each of which then costs as much as before. So the sum
+    /// of all instances is measured instead if its load is much steadier.
+    fn measurement(&self, parts: Sides<Window>) -> Measurement {
+        let ratio_of_one = parts.as_ref().map(|part| part.load.per_instance()).ratio();
+        let ratio_of_all = parts.as_ref().map(|part| part.load.mean()).ratio();
+        let is_of_all_instances = STEADIER * self.load_change_with(ratio_of_all) < self.load_change_with(ratio_of_one);
+        let cost_ratio = if is_of_all_instances { ratio_of_all } else { ratio_of_one };
+        Measurement { parts, cost_ratio, is_of_all_instances }
+    }
+
     /// Returns the change that the causes add at equal load. During a warm-up, no more than that is known to last.
     fn change_of_causes(&self, suspect: &Suspect) -> MeasuredChange {
         let own = suspect.change / suspect.affected;
@@ -103,6 +127,11 @@ impl Contrast {
     /// Returns the ratio of the load if that of the whole cost is another one than between the windows.
     fn load_ratio_with(&self, cost_ratio: f64) -> f64 {
         self.load_ratio * cost_ratio / self.cost_ratio()
+    }
+
+    /// Returns the distance of that ratio from 1, in which a halving counts like a doubling.
+    fn load_change_with(&self, cost_ratio: f64) -> f64 {
+        self.load_ratio_with(cost_ratio).ln().abs()
     }
 }
 
@@ -116,14 +145,27 @@ fn nearest_parts(fleet: &Fleet, sides: Sides<&Window>) -> Sides<Window> {
     // A slow warm-up is before the window, but the instances of a rollout start some minutes apart.
     let after_from_ms = round_up(after.scope.from_ms + (after.scope.length() / 4).min(MIN_AGE_MS));
     let after_until_ms = after_from_ms + length_ms;
-    // In the last step of the first side, its instances are drained or changed.
-    let last_step_ms = floor_to(before.scope.until_ms, step_ms) - step_ms;
-    // If it still runs, as beside a canary, both parts have the same time.
-    let before_until_ms = after_until_ms.min(last_step_ms);
+    let before_until_ms = end_of_baseline(fleet, before, after_until_ms);
     Sides {
         before: part_of(fleet, before, before_until_ms - length_ms, before_until_ms),
         after: part_of(fleet, after, after_from_ms, after_until_ms),
     }
+}
+
+/// Extends the nearest parts to the end of the second side, and by as much in the first, but not into its warm-up. For
+/// sides of 30 minutes around a deploy at 10:00, these are 9:34 to 9:59 and 10:05 to 10:30.
+fn longest_parts(fleet: &Fleet, sides: Sides<&Window>, nearest: &Sides<Window>) -> Sides<Window> {
+    let after = part_of(fleet, sides.after, nearest.after.scope.from_ms, sides.after.scope.until_ms);
+    let until_ms = end_of_baseline(fleet, sides.before, after.scope.until_ms).max(nearest.before.scope.until_ms);
+    let warm_ms = sides.before.span_from_ms + WarmUp::Slow.ms();
+    let from_ms = (until_ms - after.scope.length()).max(warm_ms).min(nearest.before.scope.from_ms);
+    Sides { before: part_of(fleet, sides.before, from_ms, until_ms), after }
+}
+
+/// In the last step of the first side, its instances are drained or changed. If it still runs, as beside a canary, both
+/// parts have the same time.
+fn end_of_baseline(fleet: &Fleet, before: &Window, after_until_ms: i64) -> i64 {
+    after_until_ms.min(floor_to(before.scope.until_ms, fleet.step_ms) - fleet.step_ms)
 }
 
 /// Returns the whole window if the part has no data.
@@ -164,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cost_is_measured_over_a_quarter_of_a_side_and_at_least_four_steps() {
+    fn the_nearest_parts_have_a_quarter_of_a_side_and_at_least_four_steps() {
         assert_eq!(measured_minutes(5), Sides { before: 30, after: 30 });
         assert_eq!(measured_minutes(10), Sides { before: 40, after: 40 });
     }
