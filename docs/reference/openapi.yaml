@@ -2794,6 +2794,7 @@ components:
       required: [service, profileType, status]
       properties:
         container: { type: string }
+        cost: { type: number, description: "The mean cost of all instances while they ran, in the unit of the cost of a finding." }
         deployment: { $ref: "#/components/schemas/Deployment" }
         profileType: { type: string }
         reason: { type: string, description: "The reason for the status. With `examined`, it is a limit of the search, if there is one." }

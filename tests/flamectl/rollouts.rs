@@ -37,6 +37,9 @@ fn regressions_fail_a_rollout_and_too_little_data_does_not_pass_it() {
     }
     regressions(&["--fail", "--version", "2", "--min-duration", "1h"]).failed(10, "less than --min-duration");
     regressions(&["--fail", "--version", "4", "--wait", "300ms"]).failed(10, "no service changed to version 4");
+    let confirmed = regressions(&["--fail", "--version", "2", "--wait", "1s"]);
+    assert!(confirmed.text().starts_with("No regressions from "), "{confirmed:?}");
+    assert!(confirmed.err.contains("waiting: the newest profiles may not have arrived"), "{confirmed:?}");
     regressions(&["--fail", "--service", "ap"]).failed(10, "no service has profiles");
     regressions(&["--min-share", "much"]).failed(2, "is not a share");
     regressions(&["--wait", "1m"]).failed(2, "--fail");

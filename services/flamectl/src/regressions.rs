@@ -29,6 +29,8 @@ const PATH: &str = "/api/v1/regressions";
 const POLLS: u32 = 30;
 const MIN_PAUSE: Duration = Duration::from_millis(200);
 const MAX_PAUSE: Duration = Duration::from_secs(60);
+/// Agents send their profiles at least this often. An earlier answer may not show a change from just before the command.
+const PROFILE_DELAY: Duration = Duration::from_secs(60);
 
 /// List the functions that got slower, or fail a rollout because of them.
 ///
@@ -75,7 +77,7 @@ pub(crate) struct Regressions {
     #[arg(long, value_name = "DURATION", default_value = DEFAULT_MIN_DURATION, value_parser = times::parse_duration)]
     min_duration: Duration,
 
-    /// Ask again for at most this long, while the data is too little or incomplete.
+    /// Ask again for at most this long, while the data is too little or incomplete. A pass counts only after the first minute.
     #[arg(long, value_name = "DURATION", requires = "fail", value_parser = times::parse_duration)]
     wait: Option<Duration>,
 
@@ -108,6 +110,7 @@ pub(crate) fn run(client: &Client, args: &Regressions, color: ColorChoice) -> Re
     let started = clock.monotonic_nanos();
     let mut last_reason = String::new();
     loop {
+        let until_profiles_arrive = PROFILE_DELAY.min(wait).saturating_sub(clock.since(started));
         // Only the end of the range moves with the time.
         let range = MillisRange { from_ms, ..args.range.read(times::now_nanos())? };
         let answer = fetch(client, args, &selector, range).map(|report| {
@@ -122,6 +125,10 @@ pub(crate) fn run(client: &Client, args: &Regressions, color: ColorChoice) -> Re
                     last_reason.clone_from(&failure.message);
                 }
                 thread::sleep((wait / POLLS).clamp(MIN_PAUSE, MAX_PAUSE).min(left));
+            }
+            Ok((_, Ok(()))) if !until_profiles_arrive.is_zero() => {
+                note!("flamectl: waiting: the newest profiles may not have arrived");
+                thread::sleep(until_profiles_arrive);
             }
             _ => {
                 let (report, verdict) = answer?;

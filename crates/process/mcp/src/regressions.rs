@@ -183,6 +183,7 @@ mod tests {
     fn the_workloads_of_a_service_are_told_apart() {
         let check = |workload: &str, status| ServiceCheck {
             traffic: None,
+            cost: None,
             service: "shop/cart".into(),
             container: None,
             deployment: Default::default(),

@@ -17,11 +17,13 @@ mod screen;
 mod subjects;
 
 use flamestore_detect::{BASELINE_MS, HistoryScope};
-use flamestore_flamegraph::quantity::QuantityOptions;
+use flamestore_flamegraph::quantity::{QuantityOptions, Summary};
 use flamestore_model::labels::names::SPAN_NAME;
 use flamestore_model::marks::Mark;
+use flamestore_model::measure::Gauge;
 use flamestore_model::{Fault, Selector};
 use flamestore_report::regressions::{CheckStatus, DeployMark, Regression, RegressionReport, ServiceCheck};
+use flamestore_report::wording::cost_unit;
 use flamestore_verdict::regressions::status::{Examination, ExaminationResult};
 use futures::future::try_join_all;
 use serde::{Deserialize, Serialize};
@@ -68,12 +70,11 @@ impl DeploysRequest {
     pub const MAX_SUBJECTS: usize = MAX_MERGES;
 }
 
-/// Refused profiles are often the most expensive ones, so the others prove nothing.
-async fn has_refusals(history: &StoredHistory<'_>, from_ms: i64, until_ms: i64) -> Result<bool, Fault> {
+async fn summary(history: &StoredHistory<'_>, from_ms: i64, until_ms: i64) -> Result<Summary, Fault> {
     let (from_ms, until_ms) = history.stored_part(from_ms, until_ms);
     let scope = HistoryScope { from_ms, until_ms, ..HistoryScope::default() };
     let quantities = history.quantities(&scope, QuantityOptions::default()).await?;
-    Ok(quantities.total.summary.marks.contains(Mark::REFUSED_PROFILES))
+    Ok(quantities.total.summary)
 }
 
 impl Session {
@@ -128,7 +129,10 @@ impl Session {
         let deploys =
             if lists_deploys { history.deploys(rebuilds.as_ref(), from_ms, until_ms).await? } else { Vec::new() };
 
-        let has_refusals = has_refusals(&history, from_ms, until_ms).await?;
+        let summary = summary(&history, from_ms, until_ms).await?;
+        let (scale, _) = cost_unit(Gauge::of_type(&subject.profile_type));
+        // Refused profiles are often the most expensive ones, so the others prove nothing.
+        let has_refusals = summary.marks.contains(Mark::REFUSED_PROFILES);
         let partial = has_refusals || !self.report.completeness().is_complete();
         let has_undivided_counts = !all_have_requests && history.has_undivided_counts(from_ms, until_ms).await?;
         let ExaminationResult { status, reason, traffic } = Examination {
@@ -151,7 +155,7 @@ impl Session {
         .outcome();
         let check =
             |status, reason| ServiceCheck { deployment: history.deployment.clone(), ..subject.check(status, reason) };
-        let services = vec![ServiceCheck { traffic, ..check(status, reason) }];
+        let services = vec![ServiceCheck { traffic, cost: Some(summary.mean * scale), ..check(status, reason) }];
         let skipped_notices = notices_error.map(|fault| {
             check(CheckStatus::Skipped, Some(format!("the search for notices failed: {}", fault.message)))
         });

@@ -220,6 +220,26 @@ async fn the_newest_of_hundreds_of_versions_is_read_although_it_is_the_smallest(
 }
 
 #[tokio::test]
+async fn the_restart_of_more_than_a_thousand_pods_is_compared() {
+    let rng = Arc::new(SeededRng::new(1));
+    let store = Store::empty(rng.clone()).await;
+    let restart_ms = END_MS - 2 * INTERVAL_MS;
+    // The new pods have less CPU time in all than any old one.
+    for time_ms in (END_MS - 9 * INTERVAL_MS..END_MS).step_by(INTERVAL_MS as usize) {
+        let cores = 1 + i64::from(time_ms >= restart_ms);
+        let pods = (0..1_010).map(|pod| format!("{cores}-{pod}"));
+        store.push(pods.map(|pod| profile(time_ms, cores, &[("pod", pod.as_str())], &rng)).collect()).await;
+    }
+    let request = RegressionRequest::everything(END_MS - HOUR_MS, END_MS);
+    let (report, _) = store.run(ExamineRequest { request, subject: shop(), lists_deploys: false }).await;
+    let [found] = &report.regressions[..] else { panic!("{report:?}") };
+    assert_eq!((&*found.function, found.is_restart, found.since_ms), ("encode", true, restart_ms));
+    // Each pod needs 10 cores for 35 minutes, and 11 for 10.
+    let cores = 1_010.0 * (10.0 * 35.0 + 11.0 * 10.0) / 45.0;
+    assert!((report.services[0].cost.unwrap() / cores - 1.0).abs() < 0.01, "{:?}", report.services);
+}
+
+#[tokio::test]
 async fn the_canary_of_a_rebuild_holds_beside_another_tag_until_its_rollback() {
     let rng = Arc::new(SeededRng::new(1));
     let store = Store::empty(rng.clone()).await;

@@ -18,7 +18,7 @@ use crate::amounts::{self, creep, locks, shares, waiting};
 use crate::change_point::MIN_DURATION_MS;
 use crate::contrast::MIN_SAMPLES;
 use crate::deploys::replacements::has_turnover;
-use crate::deploys::{Deploy, Deploys, LoadChange, MIN_EARLY_CHANGE};
+use crate::deploys::{Deploy, Deploys, LoadChange};
 use crate::effects::with_effects;
 use crate::finding::{Evidence, Finding};
 use crate::fleet::Fleet;
@@ -209,12 +209,14 @@ async fn of_shares<H: History>(
 fn sufficiency_of_shares(fleet: &Fleet, grid: &Grid, deploys: &[Deploy]) -> Sufficiency {
     let covered_ms = fleet.whole_load().covered_ms;
     let samples_of_cell = median(grid.cells.iter().map(|cell| cell.shares.samples)).unwrap_or(0.0);
-    if deploys.iter().any(|deploy| deploy.contrast.has_samples()) {
+    let has_samples = |deploy: &Deploy| deploy.contrast.has_samples();
+    // A lack of samples comes before a lack of time, because waiting does not help against it.
+    if deploys.last().is_some_and(has_samples) {
         Sufficiency::Enough
-    } else if covered_ms < PreCheck::JUDGED_HISTORY_MS as f64 {
-        Sufficiency::TooShort
     } else if samples_of_cell * (HOUR_MS as f64 / grid.step_ms as f64) < MIN_SAMPLES {
         Sufficiency::TooFewSamples
+    } else if covered_ms < PreCheck::JUDGED_HISTORY_MS as f64 && !deploys.iter().any(has_samples) {
+        Sufficiency::TooShort
     } else {
         Sufficiency::Enough
     }
@@ -260,7 +262,8 @@ fn is_mostly_unknown(creep: &Finding, known: &[Finding]) -> bool {
     its_steps.map(|other| other.cost).sum::<f64>() < creep.cost / 2.0
 }
 
-/// Joins the findings of one cause. If it ended and came back with the same version, the latest time stays.
+/// Joins the findings of one cause. If it ended and came back with the same version, the latest time stays. Steps on top of
+/// each other all stay, because only the caller knows which of them are worth an alert.
 fn joined(mut found: Vec<Finding>) -> Vec<Finding> {
     // A step up to half an hour before a deploy is that deploy, so it sorts after it.
     found.sort_by_key(|found| found.since_ms + if found.kind() == RegressionKind::Change { HOUR_MS / 2 } else { 0 });
@@ -269,29 +272,30 @@ fn joined(mut found: Vec<Finding>) -> Vec<Finding> {
         if let Some(first) = kept.iter_mut().find(|first| is_repeated_by(first, &later)) {
             first.ended_ms = first.ended_ms.zip(later.ended_ms).map(|(a, b)| a.max(b));
         } else {
-            kept.retain(|first| (&first.function, &first.version) != (&later.function, &later.version));
+            kept.retain(|first| !is_replaced_by(first, &later));
             kept.push(later);
         }
     }
     kept
 }
 
-/// Returns whether a later finding is the first one again. It is not if another version raises the function further, as
-/// from 10 to 20 % after a rise from 5 to 10 %. Nor is a further step or restart that [matters](matters_after).
+/// Returns whether a later finding is the first one again. It is not if it raises the function further, as from 10 to 20 %
+/// after a rise from 5 to 10 %, and has another version, another time or a larger size.
 fn is_repeated_by(first: &Finding, later: &Finding) -> bool {
     let is_further = later.shares.before.share > (first.shares.before.share + first.shares.after.share) / 2.0;
-    let is_own_step = matches!(later.evidence, Evidence::Share { .. }) && matters_after(first, later);
+    let is_step = matches!(later.evidence, Evidence::Share { .. });
+    let is_own_step =
+        is_step && (!first.identity().is_of_same_change(&later.identity()) || later.change > first.change);
     let is_new = is_further && (first.version != later.version || is_own_step);
     first.identity().is_continued_by(&later.identity()) && !is_new
 }
 
-/// Returns whether a further step takes the place of the first, with which it shares its id. A larger one does, because
-/// the first may be too small for an alert. So does an open one of half the size at another time, because the first may be
-/// accepted. That one must add 8 %, so that no notice replaces a regression.
-fn matters_after(first: &Finding, later: &Finding) -> bool {
-    let is_own_event = later.ended_ms.is_none() && later.since_ms.abs_diff(first.since_ms) > SAME_START_MS;
-    let min_change = (first.change / 2.0).max(2.0 * MIN_EARLY_CHANGE);
-    later.change > first.change || (is_own_event && later.change >= min_change)
+/// Returns whether a new finding is the return of an ended one, or the larger part of the same step.
+fn is_replaced_by(first: &Finding, later: &Finding) -> bool {
+    let first = first.identity();
+    let later = later.identity();
+    (first.function, first.version) == (later.function, later.version)
+        && (!first.is_continued_by(&later) || first.is_of_same_change(&later))
 }
 
 #[cfg(test)]
@@ -311,21 +315,22 @@ mod tests {
     }
 
     #[test]
-    fn a_second_step_hours_later_is_new_if_it_has_half_the_size() {
-        // They add 29 and 17 %.
-        let [first, second] = [step(1, 0.1, 0.3), step(5, 0.3, 0.4)];
-        assert_eq!(joined(vec![first.clone(), second.clone()]), std::slice::from_ref(&second));
-        let ended = Finding { ended_ms: Some(10 * HOUR_MS), ..second };
-        for repetition in [ended, step(1, 0.3, 0.4), step(5, 0.3, 0.37)] {
-            assert_eq!(joined(vec![first.clone(), repetition]), std::slice::from_ref(&first));
+    fn a_further_step_at_another_time_is_a_finding_of_any_size() {
+        let first = step(1, 0.1, 0.3);
+        let ended = Finding { ended_ms: Some(10 * HOUR_MS), ..step(5, 0.3, 0.6) };
+        for further in [step(5, 0.3, 0.32), step(5, 0.3, 0.6), ended] {
+            let both = [first.clone(), further];
+            assert_eq!(joined(both.to_vec()), both);
         }
     }
 
     #[test]
-    fn a_small_step_does_not_hide_a_larger_one_of_its_function() {
-        let large = step(5, 0.08, 0.3);
-        assert_eq!(joined(vec![step(1, 0.05, 0.08), large.clone()]), std::slice::from_ref(&large));
-        assert_eq!(joined(vec![large.clone(), step(9, 0.3, 0.32)]), [large]);
+    fn the_parts_and_repetitions_of_one_step_are_one_finding() {
+        let large = step(1, 0.1, 0.3);
+        assert_eq!(joined(vec![step(1, 0.05, 0.1), large.clone()]), std::slice::from_ref(&large));
+        for repetition in [step(1, 0.3, 0.4), step(5, 0.1, 0.3)] {
+            assert_eq!(joined(vec![large.clone(), repetition]), std::slice::from_ref(&large));
+        }
     }
 
     #[test]

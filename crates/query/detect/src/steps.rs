@@ -8,7 +8,11 @@
 //!
 //! One step raises the shares of a function, of its callers and of its callees. The first contrast shows all of these
 //! rises, so the others need none of their own.
+//!
+//! Shares show a step only after about ten minutes. A gate asks sooner, so a [`jump`] of the whole cost in the last minutes
+//! gets a contrast too.
 
+mod jump;
 mod rises;
 
 use flamestore_compare::{MIN_CAUSE, Sides};
@@ -73,7 +77,7 @@ pub(crate) async fn find<H: History>(
             break;
         }
         let time_ms = locate_change(reader, rise.scope.clone(), &[rise.key], rise.levels).await?;
-        let Some(sides) = sides_around(windows, time_ms) else { continue };
+        let Some(sides) = sides_around(windows, time_ms, PRECISION_MS) else { continue };
         if contrasts.iter().any(|contrast| contrast.windows.after.scope == sides.after.scope) {
             continue;
         }
@@ -86,7 +90,26 @@ pub(crate) async fn find<H: History>(
         }
         contrasts.push(contrast);
     }
+    found.young.extend(causes_of_jump(reader, windows, grid).await?);
     Ok(found)
+}
+
+/// Returns the young steps behind a jump of the cost that still holds. More load has none.
+async fn causes_of_jump<H: History>(
+    reader: &mut Reader<'_, H>,
+    windows: Windows<'_>,
+    grid: &Grid,
+) -> Result<Vec<Finding>, H::Error> {
+    let fleet = windows.fleet;
+    let Some(since_ms) = jump::start(fleet) else { return Ok(Vec::new()) };
+    let Some(sides) = sides_around(windows, since_ms, 0) else { return Ok(Vec::new()) };
+    // The first minutes of a version are no baseline.
+    if sides.before.load.covered_ms < WINDOW_MS as f64 {
+        return Ok(Vec::new());
+    }
+    let contrast = Contrast::read(reader, grid, sides).await?;
+    let causes = contrast.suspects.iter().filter(|suspect| !is_harmless(fleet, grid, &contrast, suspect, since_ms));
+    Ok(causes.map(|suspect| finding(fleet, &contrast, suspect, since_ms)).collect())
 }
 
 fn latest_minutes(fleet: &Fleet) -> HistoryScope {
@@ -119,19 +142,20 @@ fn shows(contrast: &Contrast, rise: &ShareRise) -> bool {
     is_near && contrast.rise(&[rise.key]) >= 0.6 * rise.size()
 }
 
-fn sides_around(windows: Windows<'_>, time_ms: i64) -> Option<Sides<Window>> {
-    let span = span_around(windows.fleet, time_ms)?;
+/// The sides leave out `margin_ms` before and after the time.
+fn sides_around(windows: Windows<'_>, time_ms: i64, margin_ms: i64) -> Option<Sides<Window>> {
+    let span = span_around(windows.fleet, time_ms, margin_ms)?;
     Some(Sides {
-        before: windows.ending_at(span, time_ms - PRECISION_MS),
-        after: windows.starting_at(span, time_ms + PRECISION_MS),
+        before: windows.ending_at(span, time_ms - margin_ms),
+        after: windows.starting_at(span, time_ms + margin_ms),
     })
 }
 
 /// Returns the span with the most data on both sides of a time, or of the gap that ends at it.
-fn span_around(fleet: &Fleet, time_ms: i64) -> Option<&VersionSpan> {
-    let last_ms = fleet.last_before(time_ms - PRECISION_MS)?;
-    let before = |span: &VersionSpan| fleet.load(span, last_ms + PRECISION_MS - MIN_DURATION_MS, last_ms).instance_ms;
-    let after = |span: &VersionSpan| fleet.load(span, time_ms + PRECISION_MS, time_ms + MIN_DURATION_MS).instance_ms;
+fn span_around(fleet: &Fleet, time_ms: i64, margin_ms: i64) -> Option<&VersionSpan> {
+    let last_ms = fleet.last_before(time_ms - margin_ms)?;
+    let before = |span: &VersionSpan| fleet.load(span, last_ms + margin_ms - MIN_DURATION_MS, last_ms).instance_ms;
+    let after = |span: &VersionSpan| fleet.load(span, time_ms + margin_ms, time_ms + MIN_DURATION_MS).instance_ms;
     let size = |span: &VersionSpan| before(span).min(after(span));
     fleet.spans.iter().filter(|span| size(span) > 0.0).max_by(|a, b| size(a).total_cmp(&size(b)))
 }
@@ -145,26 +169,33 @@ async fn confirm<H: History>(
     suspect: &Suspect,
 ) -> Result<Option<Finding>, H::Error> {
     let Sides { before, after } = &contrast.windows;
-    let timeline = grid.timeline(&suspect.keys);
     // The time of the contrast was found for another key, which may have risen a little earlier or later.
     let both_sides = after.scope.during(before.scope.from_ms, after.scope.until_ms);
     let since_ms = locate_change(reader, both_sides, &suspect.keys, suspect.levels).await?;
-    let is_young = age_ms(fleet, since_ms) < MIN_AGE_MS;
-    if (is_young && timeline.has_risen_twice_before(since_ms - timeline.step_ms, suspect.levels))
-        || timeline.is_daily(since_ms, suspect.levels, 0)
-        || ends_dip(&timeline, since_ms, suspect)
-        || may_be_work_of_each_morning(fleet, &timeline, since_ms, suspect)
-        || is_new_name(grid, after, since_ms, suspect)
-    {
+    if is_harmless(fleet, grid, contrast, suspect, since_ms) {
         return Ok(None);
     }
-    let ended_ms = time_of_end(reader, fleet, &timeline, since_ms, suspect).await?;
+    let ended_ms = time_of_end(reader, fleet, &grid.timeline(&suspect.keys), since_ms, suspect).await?;
     if ended_ms.is_some_and(|ended_ms| ended_ms - since_ms < MIN_DURATION_MS) {
         return Ok(None);
     }
-    let instances = fleet.load_of_all(&after.scope).instances();
-    let exposure = Exposure { exposed: instances, total: instances };
-    Ok(Some(Finding { ended_ms, ..contrast.finding(fleet, suspect, since_ms, exposure) }))
+    Ok(Some(Finding { ended_ms, ..finding(fleet, contrast, suspect, since_ms) }))
+}
+
+/// Returns whether the history before a step, or the next day, shows that it is no regression.
+fn is_harmless(fleet: &Fleet, grid: &Grid, contrast: &Contrast, suspect: &Suspect, since_ms: i64) -> bool {
+    let timeline = grid.timeline(&suspect.keys);
+    let is_young = age_ms(fleet, since_ms) < MIN_AGE_MS;
+    (is_young && timeline.has_risen_twice_before(since_ms - timeline.step_ms, suspect.levels))
+        || timeline.is_daily(since_ms, suspect.levels, 0)
+        || ends_dip(&timeline, since_ms, suspect)
+        || may_be_work_of_each_morning(fleet, &timeline, since_ms, suspect)
+        || is_new_name(grid, &contrast.windows.after, since_ms, suspect)
+}
+
+fn finding(fleet: &Fleet, contrast: &Contrast, suspect: &Suspect, since_ms: i64) -> Finding {
+    let instances = fleet.load_of_all(&contrast.windows.after.scope).instances();
+    contrast.finding(fleet, suspect, since_ms, Exposure { exposed: instances, total: instances })
 }
 
 /// Returns the time with data since a step.

@@ -525,7 +525,7 @@ pub struct QueryWindow {
 }
 
 /// The outcome of the search in one profile type of a service.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ServiceCheck {
     pub service: String,
@@ -543,6 +543,9 @@ pub struct ServiceCheck {
     /// The changes that [counts of requests](findings.md#counts-of-requests) show to be traffic, in words.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub traffic: Option<String>,
+    /// The mean cost of all instances while they ran, in the unit of the cost of a finding.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cost: Option<f64>,
 }
 
 impl ServiceCheck {

@@ -1098,6 +1098,8 @@ export interface RuntimeEffect {
 /** The outcome of the search in one profile type of a service. */
 export interface ServiceCheck {
   container?: string;
+  /** The mean cost of all instances while they ran, in the unit of the cost of a finding. */
+  cost?: number;
   deployment?: Deployment;
   profileType: string;
   /** The reason for the status. With `examined`, it is a limit of the search, if there is one. */

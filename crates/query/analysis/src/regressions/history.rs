@@ -42,7 +42,7 @@ use crate::session::Session;
 
 /// Maximum number of versions of a timeline. Those that ran last are kept.
 const MAX_VERSIONS: usize = 200;
-/// Maximum number of instances that are read. The largest ones are kept.
+/// Maximum number of instances whose timelines are read. The largest ones are kept.
 const MAX_INSTANCES: usize = 1_000;
 /// A longer range may start long before the first profile.
 const LONG_RANGE_MS: i64 = 3 * 86_400_000;
@@ -471,7 +471,8 @@ impl History for StoredHistory<'_> {
 
     async fn instances(&self, scopes: &[HistoryScope]) -> Result<Vec<Vec<InstanceSpan>>, Fault> {
         let Some(label) = &self.instance_label else { return Ok(vec![Vec::new(); scopes.len()]) };
-        let options = QuantityOptions { group_by: vec![label.clone()], limit: MAX_INSTANCES, ..Default::default() };
+        // All instances are read, because the new ones of a restart are the smallest. The choice of the label bounds their number.
+        let options = QuantityOptions { group_by: vec![label.clone()], ..Default::default() };
         // The points that the screen has loaded can answer this.
         if let [scope] = scopes {
             return Ok(vec![instance_spans(&self.quantities(scope, options).await?)]);

@@ -69,6 +69,7 @@ impl Subject {
             status,
             reason,
             traffic: None,
+            cost: None,
         }
     }
 

@@ -19,8 +19,10 @@
 //! | short-lived pods | the old ones have lived for less than 30 minutes, or were replaced twice in the last four hours |
 //! | the promotion of a canary | another version ran just before |
 //!
-//! A restart is certain only some minutes after its last old instance. A gate asks sooner, so one that [is
-//! ending](is_ending) already counts as young.
+//! A restart is certain only some minutes after its last old instance. A gate asks sooner, so one that [may be
+//! ending](is_ending) already counts as young. A scale-up looks the same in its first minutes.
+//!
+//! Both searches try one time in each minute, so they stay cheap with thousands of instances.
 
 use flamestore_compare::Sides;
 use flamestore_model::time::{HOUR_MS, MINUTE_MS};
@@ -111,23 +113,34 @@ fn is_ending(fleet: &Fleet, index: usize, instances: &[InstanceSpan]) -> bool {
     }
     let all = replacements(fleet, instances);
     let earliest_ms = all.last().map_or(0, |latest| latest.until_ms).max(now_ms - HOUR_MS);
-    let starts_ms = instances.iter().map(|instance| instance.first_ms).filter(|start_ms| *start_ms > earliest_ms);
-    let mut rollouts = starts_ms.filter_map(|start_ms| nearly_complete(instances, start_ms, now_ms, fleet.profile_ms));
+    let mut starts_ms = Vec::from_iter(instances.iter().map(|instance| instance.first_ms));
+    starts_ms.retain(|start_ms| *start_ms > earliest_ms);
+    starts_ms.sort_unstable();
+    starts_ms.dedup_by_key(|start_ms| floor_to(*start_ms, MINUTE_MS));
+    let mut rollouts = starts_ms.into_iter().filter_map(|start_ms| maybe_complete(fleet, instances, start_ms, now_ms));
     rollouts.any(|one| has_settled_baseline(&one, &all) && runs_alone(fleet, index, &one))
 }
 
-/// Returns the rollout from a time on, if it has lately stopped an old instance and started a new one. An instance has
-/// stopped once it has missed a profile, so the last old ones still seem to run. They must be at most half of the old
-/// ones, and fewer than the new ones.
-fn nearly_complete(instances: &[InstanceSpan], from_ms: i64, now_ms: i64, profile_ms: i64) -> Option<Replacement> {
-    let runs = |instance: &InstanceSpan| instance.last_ms + profile_ms >= now_ms;
-    let is_recent = |time_ms: i64| now_ms - time_ms < MIN_AGE_MS;
+/// Returns the rollout from a time on, if it may be complete although the profiles do not show that yet. A new instance
+/// shows only with its first profile, and an old one seems to run until it has shut down and missed one. So the rollout
+/// must have started an instance in the last minutes, and one of these must hold:
+///
+/// - The new instances are as many as the old ones.
+/// - They are a quarter as many, which is the first batch in Kubernetes, and it is too early to see an old one stop.
+/// - Half of the old ones have stopped, one of them lately, and the new ones outnumber the rest.
+fn maybe_complete(fleet: &Fleet, instances: &[InstanceSpan], from_ms: i64, now_ms: i64) -> Option<Replacement> {
+    let runs = |instance: &InstanceSpan| instance.last_ms + fleet.profile_ms >= now_ms;
+    let is_recent = |time_ms: i64| now_ms - time_ms < MIN_AGE_MS + fleet.profile_ms;
     let old = Vec::from_iter(instances.iter().filter(|instance| is_old_at(instance, from_ms)));
     let new = Vec::from_iter(instances.iter().filter(|instance| instance.first_ms >= from_ms && runs(instance)));
     let remaining = old.iter().filter(|instance| runs(instance)).count();
-    let is_active = old.iter().any(|instance| !runs(instance) && is_recent(instance.last_ms))
-        && new.iter().any(|instance| is_recent(instance.first_ms));
-    if !is_active || 2 * remaining > old.len() || remaining >= new.len() {
+    let has_started_one = new.iter().any(|instance| is_recent(instance.first_ms));
+    let has_stopped_one = old.iter().any(|instance| !runs(instance) && is_recent(instance.last_ms));
+
+    let has_all_new = new.len() >= old.len();
+    let has_first_batch = 4 * new.len() >= old.len() && !fleet.continues_after(from_ms);
+    let has_replaced_most = has_stopped_one && 2 * remaining <= old.len() && remaining < new.len();
+    if !(has_started_one && (has_all_new || has_first_batch || has_replaced_most)) {
         return None;
     }
     let age_ms = median(old.iter().map(|instance| (from_ms - instance.first_ms) as f64))? as i64;
@@ -155,7 +168,11 @@ fn runs_alone(fleet: &Fleet, index: usize, replacement: &Replacement) -> bool {
 /// Returns the replacements by their time. Of overlapping ones, the shortest stays: a pod that an autoscaler has added
 /// before a rollout would otherwise count as its first one.
 pub(crate) fn replacements(fleet: &Fleet, instances: &[InstanceSpan]) -> Vec<Replacement> {
-    let ends_ms = instances.iter().map(|instance| instance.last_ms).filter(|end_ms| fleet.continues_after(*end_ms));
+    let mut ends_ms = Vec::from_iter(instances.iter().map(|instance| instance.last_ms));
+    ends_ms.sort_unstable();
+    let of_minutes = ends_ms.chunk_by(|a, b| floor_to(a - 1, MINUTE_MS) == floor_to(b - 1, MINUTE_MS));
+    let ends_ms =
+        of_minutes.filter_map(|ends_ms| ends_ms.last().copied()).filter(|end_ms| fleet.continues_after(*end_ms));
     let max_pause_ms = MIN_AGE_MS + fleet.profile_ms;
     let mut all = Vec::from_iter(ends_ms.filter_map(|end_ms| ending_at(instances, end_ms, max_pause_ms)));
     all.sort_by_key(|one| one.until_ms - one.from_ms);
@@ -232,8 +249,20 @@ mod tests {
     }
 
     #[test]
+    fn a_restart_is_noticed_before_any_old_pod_is_seen_to_stop() {
+        let with_new = |old: usize, new: usize, age: i64| {
+            ends_with_restart([vec![0..100 + age; old], vec![100..100 + age; new]].concat())
+        };
+        // A pod has become ready after three minutes, and the old one is shutting down.
+        assert_eq!([3, 6].map(|age| with_new(1, 1, age)), [true, false]);
+        // Only the first batch of a quick rollout has sent profiles.
+        assert_eq!([1, 2].map(|age| with_new(8, 2, age)), [true, false]);
+        assert!(!with_new(8, 1, 1));
+    }
+
+    #[test]
     fn autoscaling_one_new_pod_and_routine_are_no_ending_restart() {
-        assert!(!ends_with_restart([0..102, 100..102, 100..102]));
+        assert!(!ends_with_restart([0..102, 0..102, 0..102, 100..102, 100..102]));
         assert!(!ends_with_restart([0..102, 0..101, 0..101]));
         assert!(!ends_with_restart([0..102, 0..100, 100..102]));
         assert!(!ends_with_restart([0..199, 180..200]));

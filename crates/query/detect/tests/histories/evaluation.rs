@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::atomic::Ordering;
 
-use flamestore_detect::Finding;
+use flamestore_detect::{Finding, Sufficiency};
 
 use crate::generator::{DAY, HOUR, Plan};
 use crate::service::{MINUTE_MS, Service, ms};
@@ -136,6 +136,26 @@ fn harmless_restarts_are_no_regressions_and_drift_is_no_young_change() {
             assert_eq!(service.detect(start - HOUR..*start).young, [], "{seed}, before minute {start}");
         }
     }
+}
+
+#[test]
+#[ignore = "long: examines many random histories"]
+fn spikes_jobs_and_scaling_seldom_keep_a_gate_waiting() {
+    let mut asked = 0;
+    let mut waiting = 0;
+    for seed in seeds_or(600_000..600_010) {
+        let mut plan = Plan::new(seed);
+        plan.add_harmless_events();
+        let service = plan.finish();
+        for minute in (DAY + 2 * HOUR..2 * DAY).step_by(131) {
+            let detection = service.detect(minute - HOUR..minute);
+            let young_change: f64 = detection.young.iter().map(|step| step.change).sum();
+            asked += 1;
+            waiting += usize::from(young_change >= 0.05 || detection.sufficiency == Sufficiency::YoungDeploy);
+        }
+    }
+    println!("{waiting} of {asked} gates wait");
+    assert!(waiting * 30 <= asked, "{waiting} of {asked}");
 }
 
 #[test]

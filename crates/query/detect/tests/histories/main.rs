@@ -2,6 +2,7 @@
 
 mod evaluation;
 mod failures;
+mod gate;
 mod generator;
 mod jvm;
 #[path = "../../../compare/tests/explain/programs.rs"]

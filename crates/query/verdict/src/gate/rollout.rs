@@ -14,8 +14,11 @@
 //! Each deployment that got the version counts, so the outcome is that of the worst. The lack of data in one is excused if
 //! the same program was judged in another, and either:
 //!
-//! - it is nearly idle, so waiting would not help. Only a production can stand for a production;
-//! - no version is asked for, and it is new and no production, while the judged one is. An example is a preview.
+//! - it is nearly idle, so waiting would not help, and it costs less than the judged one. A standby that has just got the
+//!   traffic does not;
+//! - no version is asked for, it is new, and it costs less than half as much as the judged one. An example is a preview.
+//!
+//! A pass names the excused deployments, each with its reason.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -104,8 +107,8 @@ impl RolloutGate {
             checks.retain(|check| running_time(check, &versions, &report.deploys).is_some());
         }
         let excused = deciding(checks.clone()).into_iter().filter(|check| self.is_excused(check, &checks));
-        let not_judged = BTreeSet::from_iter(excused.map(ServiceCheck::program_name));
-        checks.retain(|check| !not_judged.contains(&check.program_name()));
+        let not_judged = BTreeMap::from_iter(excused.map(|check| (check.program_name(), check.reason.as_deref())));
+        checks.retain(|check| !not_judged.contains_key(&check.program_name()));
         let mut words = "no regression was found".to_owned();
         if checks.iter().any(|check| check.deployment.name.is_some()) {
             let names = BTreeSet::from_iter(checks.into_iter().map(ServiceCheck::program_name));
@@ -114,7 +117,8 @@ impl RolloutGate {
         if not_judged.is_empty() {
             return words;
         }
-        format!("{words}; not judged: {}", listed(&Vec::from_iter(not_judged)))
+        let with_reasons = not_judged.iter().map(|(name, reason)| format!("{name} ({})", reason.unwrap_or_default()));
+        format!("{words}; not judged: {}", listed(&Vec::from_iter(with_reasons)))
     }
 
     fn counts_state(&self, finding: &Regression) -> bool {
@@ -138,7 +142,7 @@ impl RolloutGate {
         }
         let Some(version) = &self.version else {
             let checks = deciding(report.services.iter().collect());
-            return checks.iter().find_map(|check| self.insufficiency(check, &checks));
+            return self.first_lack(&checks, insufficiency);
         };
         let versions = versions_meant(version, &report.deploys);
         let running_time = |check: &ServiceCheck| running_time(check, &versions, &report.deploys);
@@ -147,20 +151,18 @@ impl RolloutGate {
             let since = rfc3339(report.from_ms - report.from_ms.rem_euclid(1000));
             return Some(format!("no service changed to version {version} since {since}"));
         }
-        let checks = deciding(deployed);
-        checks.iter().copied().find_map(|check| {
+        self.first_lack(&deciding(deployed), |check| {
             if running_time(check) < Some(self.min_duration) {
                 return Some(format!("{} {version} has run for less than --min-duration", check.program_name()));
             }
-            self.insufficiency(check, &checks)
+            insufficiency(check)
         })
     }
 
-    fn insufficiency(&self, check: &ServiceCheck, all: &[&ServiceCheck]) -> Option<String> {
-        if check.status != CheckStatus::Insufficient || self.is_excused(check, all) {
-            return None;
-        }
-        let lack = status_words(check)?;
+    /// Returns the first lack that is not excused, and how to judge another deployment alone.
+    fn first_lack(&self, all: &[&ServiceCheck], lack_of: impl Fn(&ServiceCheck) -> Option<String>) -> Option<String> {
+        let mut needed = all.iter().copied().filter(|check| !self.is_excused(check, all));
+        let (check, lack) = needed.find_map(|check| Some((check, lack_of(check)?)))?;
         let way_out = stand_in(check, all).and_then(|other| {
             let selector = other.deployment.selector.as_ref()?;
             Some(format!("; to judge only {}, add the labels {selector} to the selector", other.program_name()))
@@ -171,27 +173,32 @@ impl RolloutGate {
     fn is_excused(&self, check: &ServiceCheck, all: &[&ServiceCheck]) -> bool {
         let Some(judged) = stand_in(check, all) else { return false };
         match sufficiency_of(check) {
-            Some(Sufficiency::TooFewSamples) => true,
-            Some(Sufficiency::TooShort) => self.version.is_none() && is_production(judged) && !is_production(check),
+            Some(Sufficiency::TooFewSamples) => cost(check) < cost(judged),
+            Some(Sufficiency::TooShort) => self.version.is_none() && 2.0 * cost(check) < cost(judged),
             _ => false,
         }
     }
 }
 
-/// Returns the check of the same program and measure in a deployment that was judged, a production if there is one.
+fn insufficiency(check: &ServiceCheck) -> Option<String> {
+    if check.status == CheckStatus::Insufficient { status_words(check) } else { None }
+}
+
+/// Returns the check of the same program and measure in the most expensive other deployment that was judged.
 fn stand_in<'a>(check: &ServiceCheck, all: &[&'a ServiceCheck]) -> Option<&'a ServiceCheck> {
     let judged = all.iter().copied().filter(|other| {
         other.status == CheckStatus::Examined
+            && other.deployment != check.deployment
             && other.service == check.service
             && other.workload == check.workload
             && other.container == check.container
             && other.profile_type == check.profile_type
     });
-    judged.max_by_key(|other| is_production(other)).filter(|other| is_production(other) || !is_production(check))
+    judged.max_by(|a, b| cost(a).total_cmp(&cost(b)))
 }
 
-fn is_production(check: &ServiceCheck) -> bool {
-    check.deployment.labels.values().any(|value| value.to_ascii_lowercase().starts_with("prod"))
+fn cost(check: &ServiceCheck) -> f64 {
+    check.cost.unwrap_or(0.0)
 }
 
 /// A restart or a step has no version. The gate waits for it while it is young, so it counts once it is proven.
@@ -305,6 +312,7 @@ mod tests {
     fn outcome(statuses: [CheckStatus; 2], state: Option<RegressionState>) -> RolloutOutcome {
         let check = |(profile_type, status): (&str, CheckStatus)| ServiceCheck {
             traffic: None,
+            cost: None,
             container: None,
             workload: None,
             deployment: Default::default(),
@@ -390,15 +398,17 @@ mod tests {
         assert_eq!(result(&["production", "staging"]), "too little data: app in staging: idle");
     }
 
-    /// Both `production` and `staging` have run version 2 from 1000 to 2000. A reason makes a check insufficient.
+    /// Both `production`, with 10 cores, and `staging`, with one, have run version 2 from 1000 to 2000. A reason makes a check
+    /// insufficient.
     fn two_deployments(reasons: [Option<&str>; 2]) -> RegressionReport {
         let mut report = RegressionReport::default();
-        for (name, reason) in ["production", "staging"].into_iter().zip(reasons) {
+        for ((name, cost), reason) in [("production", 10.0), ("staging", 1.0)].into_iter().zip(reasons) {
             let selector = format!("{{env={name:?}}}");
             let deployment = serde_json::json!({"labels": {"environment": name}, "name": name, "selector": selector});
             let status = if reason.is_some() { "insufficient" } else { "examined" };
             let check = serde_json::json!({
                 "service": "app", "deployment": deployment, "profileType": CPU, "status": status, "reason": reason,
+                "cost": cost,
             });
             let deploy = serde_json::json!({
                 "service": "app", "deployment": deployment, "version": "2", "versionLabel": "version",
@@ -453,13 +463,18 @@ mod tests {
     }
 
     #[test]
-    fn an_idle_deployment_does_not_block_a_judged_production() {
+    fn an_idle_deployment_is_named_and_does_not_block_a_judged_one() {
         let idle = reason_of(Sufficiency::TooFewSamples);
         let young = reason_of(Sufficiency::YoungDeploy);
         let gate = gate_of_version_2();
         let idle_staging = two_deployments([None, Some(idle.as_str())]);
         let text = gate.judge(&idle_staging).text;
-        assert_eq!(text, "no regression was found for app in production; not judged: app in staging");
+        let named = "not judged: app in staging (the profiles have too few samples)";
+        assert_eq!(text, format!("no regression was found for app in production; {named}"));
+        let mut briefly = idle_staging;
+        briefly.deploys[1].last_ms = 1100;
+        let patient = RolloutGate { min_duration: Duration::from_secs(1), ..gate_of_version_2() };
+        assert_eq!(patient.judge(&briefly).text, text);
         for reason in [idle.as_str(), young.as_str()] {
             assert_eq!(gate.judge(&two_deployments([Some(reason), None])).outcome, TooLittleData);
             assert_eq!(gate.judge(&two_deployments([Some(reason), Some(idle.as_str())])).outcome, TooLittleData);
@@ -470,13 +485,18 @@ mod tests {
     }
 
     #[test]
-    fn a_new_deployment_blocks_only_if_it_is_a_production_or_got_the_version() {
+    fn a_new_deployment_blocks_only_if_it_is_large_or_got_the_version() {
         let short = reason_of(Sufficiency::TooShort);
         let new_staging = two_deployments([None, Some(short.as_str())]);
         assert_eq!(RolloutGate::default().judge(&new_staging).outcome, Passes);
         assert_eq!(gate_of_version_2().judge(&new_staging).outcome, TooLittleData);
-        let new_production = two_deployments([Some(short.as_str()), None]);
-        assert_eq!(RolloutGate::default().judge(&new_production).outcome, TooLittleData);
+        // The names do not count: `production` is new, and `staging` has one core.
+        let outcome_with_new = |cores: f64| {
+            let mut report = two_deployments([Some(short.as_str()), None]);
+            report.services[0].cost = Some(cores);
+            RolloutGate::default().judge(&report).outcome
+        };
+        assert_eq!([0.4, 0.6, 10.0].map(outcome_with_new), [Passes, TooLittleData, TooLittleData]);
     }
 
     #[test]

@@ -1,0 +1,48 @@
+//! The states in which a service is not judged, so that a gate waits.
+
+use flamestore_detect::Sufficiency;
+
+use crate::generator::HOUR;
+use crate::script::{Script, Stacks, within};
+use crate::service::SHARES;
+
+#[test]
+fn a_service_with_one_sample_a_minute_lacks_samples_and_not_time() {
+    let sufficiency = |deploys: &[usize]| {
+        let mut script = Script::new(SHARES);
+        for (version, life) in deploys.windows(2).enumerate() {
+            let stacks = |_| Stacks::default().with("my.list", 1.0 / 6_000.0);
+            script = script.pods(1, &version.to_string(), life[0]..life[1], stacks);
+        }
+        script.detect().sufficiency
+    };
+    assert_eq!(sufficiency(&[0, 40, 60]), Sufficiency::TooFewSamples);
+    // The deploy before had four hours on each side, and so enough samples.
+    for age in [20, HOUR] {
+        assert_eq!(sufficiency(&[0, 5 * HOUR, 10 * HOUR, 10 * HOUR + age]), Sufficiency::TooFewSamples, "{age}");
+    }
+}
+
+/// Returns the young steps of a pod in which `my.cart` adds a core to one in some minutes.
+fn young_steps(minutes: usize, is_slow: impl Fn(usize) -> bool) -> Vec<String> {
+    let stacks = |at| Stacks::usual(0.9).with("my.cart", if is_slow(at) { 1.1 } else { 0.1 });
+    let young = Script::new(SHARES).pods(1, "1", 0..minutes, stacks).detect().young;
+    young.into_iter().map(|step| step.function).collect()
+}
+
+#[test]
+fn a_doubled_cost_is_a_young_step_from_its_first_minute_on() {
+    for start in [3 * HOUR, 3 * HOUR + 7] {
+        for age in 1..=20 {
+            assert_eq!(young_steps(start + age, |at| at >= start), ["my.cart"], "{age} minutes after {start}");
+        }
+    }
+}
+
+#[test]
+fn an_ended_spike_an_hourly_job_and_more_load_are_no_jump() {
+    assert_eq!(young_steps(3 * HOUR + 3, |at| (3 * HOUR..3 * HOUR + 2).contains(&at)), [""; 0]);
+    assert_eq!(young_steps(4 * HOUR + 2, |at| at % HOUR < 2), [""; 0]);
+    let busier = |at| Stacks::usual(within(0..3 * HOUR, at, 1.0, 2.0));
+    assert_eq!(Script::new(SHARES).pods(1, "1", 0..3 * HOUR + 2, busier).detect().young, []);
+}
