@@ -101,7 +101,7 @@ impl Benchmark {
 /// Returns how to fix the iterations, if two runs may have a fixed time. `ratio` is that of their totals.
 pub fn advice(benchmark: Option<Benchmark>, kinds: Sides<Option<RunKind>>, ratio: f64) -> Option<&'static str> {
     let kinds = [kinds.before, kinds.after];
-    if kinds == [Some(RunKind::FixedWork); 2] {
+    if kinds.iter().all(|kind| matches!(kind, Some(RunKind::FixedWork | RunKind::Measured))) {
         return None;
     }
     if kinds.contains(&Some(RunKind::FixedTime)) {

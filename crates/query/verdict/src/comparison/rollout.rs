@@ -10,16 +10,16 @@
 //!
 //! - A side counts in its longest stretch of time without another version. That leaves out a rollout, a surge, a rollback and a canary.
 //!   An outage ends no stretch, because no other version runs in it.
-//! - Another version is ignored if it leaves too little time, as a stuck pod does.
+//! - Another version is ignored if it leaves too little time, as a stuck pod does, or if it has hardly run.
 //! - A pod can end before its replacement starts. So after or before another version, the side counts only while it is *whole*: it
 //!   has the most instances that it has within two minutes.
 
 use std::ops::Range;
 
-use flamestore_flamegraph::quantity::{QuantityPoint, QuantitySeries};
+use flamestore_flamegraph::quantity::QuantityPoint;
 use flamestore_model::time::MINUTE_MS;
 
-use super::run_time::RunTime;
+use super::run_time::{RunTime, Steps};
 
 /// A new pod may begin this long after the old one has ended. A scale-up five minutes after a rollout is no part of it.
 const MAX_REPLACEMENT_MS: i64 = 2 * MINUTE_MS;
@@ -27,52 +27,60 @@ const MAX_REPLACEMENT_MS: i64 = 2 * MINUTE_MS;
 const MIN_WHOLE: f64 = 0.99;
 /// A version with less than this part of the side's instances is a canary, such as one pod beside four.
 const MAX_CANARY_PART: f64 = 0.5;
-/// A canary changes the total less than a rollout does. So it is left out only if this time remains, which shows a slower function.
-const MIN_TIME_BESIDE_CANARY_MS: i64 = 5 * MINUTE_MS;
+/// A canary is left out only if this part of the side's time remains. A lasting one would leave only the minutes of the warm-up.
+const MIN_PART_BESIDE_CANARY: f64 = 0.5;
+/// A version with less than this part of the side's instance-seconds does not divide it. One pod for two minutes at noon changes
+/// the mean of a day less than the loss of its morning would.
+const MIN_PART_TO_DIVIDE: f64 = 0.01;
 
 /// A version, and the time in which it had load.
 pub(super) struct ServingVersion<'a> {
-    pub(super) series: &'a QuantitySeries,
+    pub(super) steps: Steps<'a>,
     pub(super) time: RunTime,
 }
 
 /// Returns the time in which the side ran alone and whole. A version that leaves it less than `min_ms` is ignored.
-pub(super) fn time_alone(
-    side: &ServingVersion<'_>,
-    step_ms: i64,
-    others: &[ServingVersion<'_>],
-    min_ms: i64,
-) -> Range<i64> {
-    let max_canary = MAX_CANARY_PART * most_instances(&side.series.points);
+pub(super) fn time_alone(side: &ServingVersion<'_>, others: &[ServingVersion<'_>], min_ms: i64) -> Range<i64> {
+    let span = side.time.span();
+    let max_canary = MAX_CANARY_PART * most_instances(&side.steps.series.points);
     let (canaries, large): (Vec<_>, Vec<_>) =
-        others.iter().partition(|other| most_instances(&other.series.points) < max_canary);
-    let mut free = RunTime::from(side.time.span());
-    for (versions, min_ms) in [(&large, min_ms), (&canaries, min_ms.max(MIN_TIME_BESIDE_CANARY_MS))] {
+        others.iter().partition(|other| most_instances(&other.steps.series.points) < max_canary);
+    let min_beside_canary_ms = min_ms.max((MIN_PART_BESIDE_CANARY * side.time.total_ms() as f64) as i64);
+    let min_seconds = MIN_PART_TO_DIVIDE * instance_seconds(&side.steps.series.points);
+    let mut free = RunTime::from(span.clone());
+    for (versions, min_ms) in [(&large, min_ms), (&canaries, min_beside_canary_ms)] {
         for other in versions {
             let rest = free.without(&other.time);
-            if side.time.longest_within(&rest).total_ms() >= min_ms {
+            let divides = rest.intervals().len() > free.intervals().len();
+            let is_negligible = divides && instance_seconds(other.steps.overlapping(&span)) < min_seconds;
+            if !is_negligible && side.time.longest_within(&rest).total_ms() >= min_ms {
                 free = rest;
             }
         }
     }
-    let alone = side.time.longest_within(&free).span();
+    whole_part(side, side.time.longest_within(&free).span(), &large)
+}
 
+/// Removes the steps at the ends of a time alone in which the side lacked pods because of a rollout.
+fn whole_part(side: &ServingVersion<'_>, alone: Range<i64>, others: &[&ServingVersion<'_>]) -> Range<i64> {
     // A version that was ignored also runs in the time alone.
     let has_neighbour = |beside: Range<i64>| {
-        large.iter().any(|other| other.time.within(&beside).total_ms() > 0 && other.time.within(&alone).total_ms() == 0)
+        others
+            .iter()
+            .any(|other| other.time.within(&beside).total_ms() > 0 && other.time.within(&alone).total_ms() == 0)
     };
     let follows_rollout = has_neighbour(alone.start - MAX_REPLACEMENT_MS..alone.start);
     let precedes_rollout = has_neighbour(alone.end..alone.end + MAX_REPLACEMENT_MS);
-    let mut steps = Vec::from_iter(side.series.points.iter());
-    steps.retain(|step| alone.start < step.time_ms + step_ms && step.time_ms < alone.end);
+    let steps = side.steps.overlapping(&alone);
+    let step_ms = side.steps.step_ms;
     let mut whole = alone.clone();
-    if follows_rollout && let Some(first) = first_whole(steps.iter().copied(), step_ms) {
+    if follows_rollout && let Some(first) = first_whole(steps.iter(), step_ms) {
         whole.start = alone.start.max(first.time_ms);
     }
     // The last steps of a young version can lack the pods whose newest profile has not arrived.
-    let is_young = follows_rollout && whole.start > side.time.span().start;
-    if (precedes_rollout || is_young)
-        && let Some(last) = first_whole(steps.iter().rev().copied(), step_ms)
+    let lost_start = follows_rollout && whole.start > side.time.span().start;
+    if (precedes_rollout || lost_start)
+        && let Some(last) = first_whole(steps.iter().rev(), step_ms)
     {
         whole.end = alone.end.min(last.time_ms + step_ms);
     }
@@ -94,9 +102,13 @@ fn most_instances<'a>(steps: impl IntoIterator<Item = &'a QuantityPoint>) -> f64
     steps.into_iter().map(|step| step.instances).fold(0.0, f64::max)
 }
 
+fn instance_seconds(steps: &[QuantityPoint]) -> f64 {
+    steps.iter().map(|step| step.instances * step.seconds).sum()
+}
+
 #[cfg(test)]
 pub(super) mod tests {
-    use flamestore_flamegraph::quantity::Summary;
+    use flamestore_flamegraph::quantity::{QuantitySeries, Summary};
 
     use super::*;
 
@@ -127,9 +139,12 @@ pub(super) mod tests {
 
     /// Returns `None` if the side keeps all its time.
     fn time_outside(side: &QuantitySeries, others: &[QuantitySeries]) -> Option<Range<i64>> {
-        let serving = |series| ServingVersion { series, time: RunTime::of(series, MINUTE_MS, |_| true) };
+        let serving = |series| {
+            let steps = Steps { series, step_ms: MINUTE_MS };
+            ServingVersion { steps, time: steps.time_of(|_| true) }
+        };
         let side = serving(side);
-        let time = time_alone(&side, MINUTE_MS, &Vec::from_iter(others.iter().map(serving)), MINUTE_MS);
+        let time = time_alone(&side, &Vec::from_iter(others.iter().map(serving)), MINUTE_MS);
         (time != side.time.span()).then_some(time)
     }
 
@@ -166,9 +181,16 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn a_canary_is_left_out_if_five_minutes_remain() {
-        assert_eq!(minutes("4444444444444", &["     1111111"]), Some(0..5));
-        assert_eq!(minutes("4444444444444", &["    11111111"]), None);
+    fn a_version_that_hardly_ran_does_not_divide_a_side() {
+        let long = "4".repeat(30);
+        assert_eq!(minutes(&long, &["          1"]), None, "1 of 120 minutes of pods");
+        assert_eq!(minutes(&long, &["          11"]), Some(12..30));
+    }
+
+    #[test]
+    fn a_canary_is_left_out_if_half_of_the_time_remains() {
+        assert_eq!(minutes("444444444444", &["      111111"]), Some(0..6));
+        assert_eq!(minutes("444444444444", &["     1111111"]), None);
         assert_eq!(minutes("4444444444444", &["  111"]), Some(5..13), "a canary that was withdrawn");
         assert_eq!(minutes("4444444444444", &["    222222222"]), Some(0..4), "half as many pods are no canary");
     }

@@ -16,6 +16,9 @@ use crate::traffic::Traffic;
 pub fn by_sides(sides: Sides<&SideFacts>) -> Runs {
     let both = |is_true: fn(&SideFacts) -> bool| is_true(sides.before) && is_true(sides.after);
     let instances = sides.map(|side| side.summary.instances.round());
+    if both(is_labelled_as_measured) {
+        return Runs::Measured;
+    }
     if both(is_labelled_as_ended) {
         return Runs::Yes;
     }
@@ -42,13 +45,16 @@ pub(super) fn by_all_facts(facts: Facts<'_>, has_benchmark_frames: bool) -> Runs
     if facts.are_concurrent() || QuantityKind::of(facts.profile_type) == QuantityKind::Level {
         return Runs::No;
     }
-    if facts.traffic.is_some_and(requests::are_stated) || has_benchmark_frames {
-        return Runs::Yes;
-    }
     match by_sides(facts.sides) {
+        Runs::Measured => Runs::Measured,
+        _ if facts.traffic.is_some_and(requests::are_stated) || has_benchmark_frames => Runs::Yes,
         Runs::Perhaps if facts.traffic.is_some_and(has_kept_rate) => Runs::No,
         runs => runs,
     }
+}
+
+fn is_labelled_as_measured(side: &SideFacts) -> bool {
+    side.labels.run == Some(RunKind::Measured)
 }
 
 fn is_labelled_as_ended(side: &SideFacts) -> bool {
@@ -101,6 +107,7 @@ mod tests {
             })
         };
         assert_eq!(of_both(|side| side.labels.run = Some(RunKind::Whole)), Runs::Yes);
+        assert_eq!(one_profile_of(Some(RunKind::Measured)), Runs::Measured);
         assert_eq!(one_profile_of(Some(RunKind::Service)), Runs::No);
         assert_eq!(one_profile_of(Some(RunKind::Command)), Runs::Yes);
         assert_eq!(one_profile_of(None), Runs::Likely);

@@ -11,7 +11,7 @@
 //! So two selections of one service are compared at times of equal load, without their time on [`standby`]:
 //!
 //! - They are concurrent if they ran longer together than one of them ran alone. Both then count in their longest stretch together,
-//!   in which each instance had the same load. A level keeps all its time, because a leak may show only after the canary has been promoted.
+//!   in which each instance had the same load. A gauge keeps all its time, because a leak may show only after the canary has been promoted.
 //! - Otherwise each counts in its longest stretch outside of [`rollout`]s. Each side then had the whole load.
 //!
 //! Versions in several deployments overlap without sharing a load. They count outside of their rollout, because a busy cluster may
@@ -28,13 +28,13 @@ use flamestore_model::time::MINUTE_MS;
 use flamestore_model::{ProfileType, QuantityKind};
 
 use super::rollout::{self, ServingVersion};
-use super::run_time::RunTime;
+use super::run_time::{RunTime, Steps};
 use super::runs;
 use super::side::SideFacts;
 use super::standby::{self, cost};
 
-/// Pods send at different times. So a version whose last profile is half a minute older than that of another one has not ended sooner.
-pub(super) const MAX_PROFILE_MS: i64 = MINUTE_MS;
+/// Pods send at different times, so two versions that end together can have their last profiles this far apart.
+const MAX_PROFILE_MS: i64 = MINUTE_MS;
 /// A pod that restarts, or loses a profile of 15 seconds, leaves a shorter gap. A quick rollback leaves a longer one.
 const MIN_GAP_MS: i64 = 30_000;
 /// A JVM sends no lock profile while no thread waits. Its version has stopped only after a gap of this length.
@@ -86,14 +86,16 @@ pub fn narrowed(
     let serving = Sides { before: before.serving_beside(after, rules), after: after.serving_beside(before, rules) };
     // The stacks of a profile count at its start, so a shorter time may have none.
     let min_ms = MIN_TIME_MS.max(before.quantities.longest_profile_ms).max(after.quantities.longest_profile_ms);
-    let together = time_together(serving.as_ref().map(|side| &side.time));
+    let together = time_together(serving.as_ref().map(|side| &side.time))
+        .filter(|shared| !before.steps().may_pause_during(shared) && !after.steps().may_pause_during(shared));
+    let opposite = Sides { before: after, after: before };
     let is_in_several_deployments = is_one_service && !is_one_deployment;
     Sides::from_fn(|side| {
         let own = serving[side].time.span();
         let time = match &together {
             Some(shared) if share_load && is_rate => with_close_ends(shared, &own),
             Some(_) if !is_in_several_deployments => own.clone(),
-            _ => rollout::time_alone(&serving[side], sides[side].step_ms, &sides[side].others_serving(rules), min_ms),
+            _ => rollout::time_alone(&serving[side], &sides[side].others_serving(opposite[side], rules), min_ms),
         };
         let time = [time, own].into_iter().find(|time| time.end - time.start >= min_ms)?;
         sides[side].range_within(time)
@@ -104,14 +106,14 @@ fn may_be_runs(sides: Sides<WholeSide<'_>>) -> bool {
     match runs::by_sides(sides.map(|side| side.facts)) {
         Runs::No => false,
         Runs::Perhaps => !has_shared_load(sides.before, sides.after),
-        Runs::Likely | Runs::Yes => true,
+        Runs::Likely | Runs::Yes | Runs::Measured => true,
     }
 }
 
 /// Returns whether the baseline was much cheaper while the other side ran.
 fn has_shared_load(baseline: WholeSide<'_>, other: WholeSide<'_>) -> bool {
     let (beside, alone): (Vec<_>, Vec<_>) =
-        baseline.quantities.total.points.iter().partition(|step| other.runs_at(step.time_ms));
+        baseline.quantities.total.points.iter().partition(|step| other.steps().at(step.time_ms).is_some());
     !alone.is_empty() && !beside.is_empty() && cost(beside) < MAX_SHARED_COST * cost(alone)
 }
 
@@ -134,31 +136,33 @@ fn with_close_ends(shared: &Range<i64>, own: &Range<i64>) -> Range<i64> {
 }
 
 impl ServingRules {
-    fn apply<'a>(self, series: &'a QuantitySeries, step_ms: i64, beside: &QuantitySeries) -> ServingVersion<'a> {
-        let time = if self.may_stand_by {
-            standby::serving(series, step_ms, beside)
-        } else {
-            RunTime::of(series, step_ms, |_| true)
-        };
-        ServingVersion { series, time: time.with_gaps_filled(self.min_gap_ms) }
+    fn apply<'a>(self, steps: Steps<'a>, beside: Steps<'_>) -> ServingVersion<'a> {
+        let mut time = steps.time_of(|_| true).with_gaps_filled(self.min_gap_ms);
+        if self.may_stand_by {
+            time = time.without(&standby::time_on_standby(steps, beside));
+        }
+        ServingVersion { steps, time }
     }
 }
 
 impl<'a> WholeSide<'a> {
-    fn runs_at(self, time_ms: i64) -> bool {
-        let steps = &self.quantities.total.points;
-        let begun = steps.partition_point(|step| step.time_ms <= time_ms);
-        steps[..begun].last().is_some_and(|step| time_ms < step.time_ms + self.step_ms)
+    fn steps(self) -> Steps<'a> {
+        Steps { series: &self.quantities.total, step_ms: self.step_ms }
     }
 
     fn serving_beside(self, other: WholeSide<'_>, rules: ServingRules) -> ServingVersion<'a> {
         // Only a version stops and comes back. The gaps of another selection, such as a customer, are times without load.
         let min_gap_ms = if self.other_versions.is_empty() { i64::MAX } else { rules.min_gap_ms };
-        ServingRules { min_gap_ms, ..rules }.apply(&self.quantities.total, self.step_ms, &other.quantities.total)
+        ServingRules { min_gap_ms, ..rules }.apply(self.steps(), other.steps())
     }
 
-    fn others_serving(self, rules: ServingRules) -> Vec<ServingVersion<'a>> {
-        self.other_versions.iter().map(|other| rules.apply(other, self.step_ms, &self.quantities.total)).collect()
+    /// Returns the versions that can take load from it. Without version labels, only the other side is known, as with `slot="blue"`.
+    fn others_serving(self, other_side: WholeSide<'a>, rules: ServingRules) -> Vec<ServingVersion<'a>> {
+        if self.other_versions.is_empty() && rules.may_stand_by {
+            return vec![other_side.serving_beside(self, rules)];
+        }
+        let serving = |series| rules.apply(Steps { series, step_ms: self.step_ms }, self.steps());
+        self.other_versions.iter().map(serving).collect()
     }
 
     /// Moves those ends of the range at which `time` leaves out data. Returns `None` if it leaves out none.
@@ -245,6 +249,17 @@ mod tests {
     #[test]
     fn a_withdrawn_attempt_does_not_lower_the_baseline() {
         assert_eq!(minutes(digits("444444444"), digits(" 444     44444"), true), [Some(4..20), Some(9..20)]);
+    }
+
+    #[test]
+    fn a_rollback_within_two_steps_is_no_canary() {
+        let mut old = digits("44444444");
+        old.points[2].seconds = 30.0;
+        old.points[3].seconds = 20.0;
+        let mut new = digits("  44");
+        new.summary.first_ms += 30_000;
+        new.summary.last_ms -= 20_000;
+        assert_eq!(minutes(old, new, true), [Some(3..20), None]);
     }
 
     #[test]
