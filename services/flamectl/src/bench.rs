@@ -257,6 +257,7 @@ fn explain(profiles: &Profiles, gate: &Gate<'_>, limit: usize) -> Result<Explain
     for (path, pprof) in paths.iter().zip(&profiles.pprofs) {
         fs::write(path, pprof).map_err(|error| Failure::file(path, &error))?;
     }
-    let comparison = diff::of_same_work(&server, [&paths[0], &paths[1]], &gate.of_profiles(), limit)?;
+    let comparison =
+        diff::of_same_work(&server, [&paths[0], &paths[1]], profiles.is_measured, &gate.of_profiles(), limit)?;
     Ok(Explained { server, comparison, runs: profiles.runs })
 }

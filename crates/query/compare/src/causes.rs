@@ -10,7 +10,7 @@
 //!   main;search               800    800    and `search` shows that the load is the same.
 //! ```
 //!
-//! Four strategies pick the keys. They share one [`Search`], which has the stacks that remain.
+//! Five strategies pick the keys. They share one [`Search`], which has the stacks that remain.
 //!
 //! | strategy | is for | compares a function with |
 //! |---|---|---|
@@ -18,6 +18,7 @@
 //! | [`Dominant`] | a level or waiting, most of which a few functions have | a constant |
 //! | [`Greedy`] | all other comparisons | the other stacks |
 //! | [`ChangedRun`] | two runs whose totals differ, if `Greedy` has found no cause for that | the other stacks, with less noise |
+//! | [`MeasuredRun`] | two runs whose totals were timed in alternating runs, after `Greedy` | a constant |
 //!
 //! At the end, [`review`] tests each attribution again, and joins those of one function to a [`Cause`].
 
@@ -27,6 +28,7 @@ mod changed_run;
 mod dominant;
 mod greedy;
 mod input;
+mod measured_run;
 mod own_waiting;
 mod pass_through;
 mod review;
@@ -39,6 +41,7 @@ use crate::ids::{ByFunction, CauseId, Column, FunctionId};
 use crate::keys::{Key, Keys};
 use crate::locator::CauseSite;
 use crate::noise::Noise;
+use crate::setting::Runs;
 use crate::sides::Sides;
 use crate::stacks::Stacks;
 pub(crate) use attribution::MIN_PART;
@@ -47,6 +50,7 @@ use dominant::Dominant;
 use greedy::Greedy;
 use input::Input;
 pub use input::MAX_CALLER_SHARE;
+use measured_run::MeasuredRun;
 use own_waiting::OwnWaiting;
 use review::review;
 use search::Search;
@@ -110,22 +114,26 @@ pub(crate) struct FunctionResult {
     pub(crate) unexplained_evidence: f64,
 }
 
-/// Both sides must have stacks. `expected_scale` is the ratio of the totals at equal cost.
+/// Both sides must have stacks. `expected_scale` is the ratio of the totals at equal cost. `runs` is `No` for rates.
 pub(crate) fn find(
     stacks: &Stacks,
     names: &ByFunction<Arc<str>>,
     keys: &mut Keys,
     noise: &Noise,
     expected_scale: f64,
-    is_of_runs: bool,
+    runs: Runs,
 ) -> Causes {
     let layout = keys.layout(stacks);
-    let input = Input::new(stacks, names, keys, &layout, noise, expected_scale, is_of_runs);
+    let input = Input::new(stacks, names, keys, &layout, noise, expected_scale, runs != Runs::No);
     let mut search = Search::new(&input);
     let has_dominant_cause = OwnWaiting::new(&mut search).run() || Dominant::new(&mut search).run();
     if !has_dominant_cause {
         Greedy::new(&mut search).run();
-        ChangedRun::new(&mut search).run();
+        if runs == Runs::Measured {
+            MeasuredRun::new(&mut search).run();
+        } else {
+            ChangedRun::new(&mut search).run();
+        }
     }
     review(search)
 }

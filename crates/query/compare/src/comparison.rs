@@ -22,7 +22,7 @@ use crate::keys::Keys;
 use crate::load::Rest;
 use crate::moves;
 use crate::noise::Noise;
-use crate::setting::Setting;
+use crate::setting::{Runs, Setting};
 use crate::sides::Sides;
 use crate::stacks::Stacks;
 use filter::CauseFilter;
@@ -125,7 +125,8 @@ impl Comparison {
         self.is_of_runs = self.are_runs(setting.runs, &stacks, noise);
         let expected = self.expected_scale();
         let moves = moves::undo(stacks, &self.names, &mut self.keys, &self.sums, noise, expected);
-        let causes = causes::find(&moves.stacks, &self.names, &mut self.keys, noise, expected, self.is_of_runs);
+        let runs = if self.is_of_runs { setting.runs } else { Runs::No };
+        let causes = causes::find(&moves.stacks, &self.names, &mut self.keys, noise, expected, runs);
         self.find_load(&causes, noise);
         self.explanation = Explanation::new(&moves, &causes, &self.names);
 

@@ -38,4 +38,6 @@ pub enum Runs {
     Likely,
     /// They are known to be runs, or have no duration from which a rate could follow.
     Yes,
+    /// They are runs whose totals differ as alternating, timed runs have proven. So the machine is no reason for a change.
+    Measured,
 }

@@ -20,6 +20,8 @@ pub enum RunKind {
     FixedWork,
     /// A benchmark that does as many iterations as fit into its time.
     FixedTime,
+    /// Runs with fixed work, whose totals `flamectl bench` has scaled to a change that it has proven.
+    Measured,
 }
 
 impl RunKind {
@@ -30,11 +32,19 @@ impl RunKind {
             RunKind::Whole => "whole",
             RunKind::FixedWork => "fixed-work",
             RunKind::FixedTime => "fixed-time",
+            RunKind::Measured => "measured",
         }
     }
 
     pub fn parse(text: &str) -> Option<RunKind> {
-        let all = [RunKind::Service, RunKind::Command, RunKind::Whole, RunKind::FixedWork, RunKind::FixedTime];
+        let all = [
+            RunKind::Service,
+            RunKind::Command,
+            RunKind::Whole,
+            RunKind::FixedWork,
+            RunKind::FixedTime,
+            RunKind::Measured,
+        ];
         all.into_iter().find(|kind| kind.as_str() == text)
     }
 

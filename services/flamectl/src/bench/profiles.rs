@@ -12,7 +12,7 @@ use indicatif::ProgressBar;
 use super::runner::{Runner, last_lines};
 use super::scale;
 use super::side::{self, SHELL, Side};
-use super::timings::Timings;
+use super::timings::{Row, Timings};
 use super::worktrees::Checkout;
 use crate::failure::{Exit, Failure};
 use crate::progress;
@@ -23,6 +23,8 @@ const RECORD: [&str; 5] = ["record", "--sample-rate", "499", "--duration", "1s"]
 pub(super) struct Profiles {
     /// They stand for the same work.
     pub(super) pprofs: [Vec<u8>; 2],
+    /// Whether the timed runs have proven the change to which they are scaled.
+    pub(super) is_measured: bool,
     /// Of each side.
     pub(super) runs: u32,
     /// The folder with the source code, unless it is the current one.
@@ -48,7 +50,8 @@ pub(super) fn record(
     let mut profiles = [decoded(&sums[0], &sides[0])?, decoded(&sums[1], &sides[1])?];
     scale::to_measured(&mut profiles, timings);
     let source = sides[1].checkout.as_ref().map(|checkout| checkout.original.clone());
-    Ok(Profiles { pprofs: profiles.each_ref().map(encode_profile), runs, source })
+    let is_measured = timings.of_profiles().iter().any(Row::has_changed);
+    Ok(Profiles { pprofs: profiles.each_ref().map(encode_profile), is_measured, runs, source })
 }
 
 fn record_once(runner: &Runner<'_>, side: &Side) -> Result<Stacks, Failure> {

@@ -20,9 +20,8 @@ struct Group {
 /// The profiles must have one sample type. Of a harness, only the stacks of its benchmarks stay, if their frames are known.
 pub(super) fn to_measured(profiles: &mut [Profile; 2], timings: &Timings) {
     let groups = by_function(profiles, &timings.benchmarks).unwrap_or_else(|| {
-        let rows = if timings.benchmarks.is_empty() { std::slice::from_ref(&timings.cpu) } else { &timings.benchmarks };
         let samples = profiles.each_ref().map(|profile| (0..profile.values.len()).collect());
-        vec![Group { ratios: rows.iter().map(ratio).collect(), samples }]
+        vec![Group { ratios: timings.of_profiles().iter().map(ratio).collect(), samples }]
     });
     let mut scaled = profiles.each_ref().map(|profile| vec![0; profile.values.len()]);
     for Group { ratios, samples } in groups {

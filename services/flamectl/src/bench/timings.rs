@@ -122,6 +122,11 @@ impl Timings {
         if self.benchmarks.is_empty() { std::slice::from_ref(&self.wall) } else { &self.benchmarks }
     }
 
+    /// Returns the rows that CPU profiles can explain.
+    pub(super) fn of_profiles(&self) -> &[Row] {
+        if self.benchmarks.is_empty() { std::slice::from_ref(&self.cpu) } else { &self.benchmarks }
+    }
+
     pub(super) fn shown(&self) -> Vec<&Row> {
         if self.benchmarks.is_empty() { vec![&self.wall, &self.cpu] } else { self.benchmarks.iter().collect() }
     }

@@ -22,14 +22,17 @@ pub(crate) struct SameWork {
     compared: Compared,
 }
 
-/// Loads two files into `server`, and compares them as amounts, whatever their frames say.
+/// Loads two files into `server`, and compares them as amounts, whatever their frames say. With `is_measured`, the
+/// difference of their totals is a proven change of the code.
 pub(crate) fn of_same_work(
     server: &PrivateServer,
     files: [&str; 2],
+    is_measured: bool,
     conditions: &[GateCondition],
     limit: usize,
 ) -> Result<SameWork, Failure> {
-    let loaded = local::load(server, &files, Layout::Sides, None, &FileOptions::default(), WorkOptions::SAME_WORK)?;
+    let loaded =
+        local::load(server, &files, Layout::Sides, None, &FileOptions::default(), WorkOptions::same_work(is_measured))?;
     let mut client = server.client()?;
     client.files.extend(loaded.iter().map(|one| (one.selector.clone(), one.clone())));
     let select = |one: &Loaded| {

@@ -19,13 +19,21 @@ pub(crate) struct WorkOptions {
     /// Two files are of a running service: compare what they need in a second, and not their amounts.
     #[arg(long, conflicts_with_all = ["requests", "same_work"], help_heading = FILES_HEADING)]
     rates: bool,
+
+    /// `bench` has scaled two files to a change that it has proven.
+    #[arg(skip)]
+    is_measured: bool,
 }
 
 impl WorkOptions {
-    pub(crate) const SAME_WORK: WorkOptions = WorkOptions { requests: None, same_work: true, rates: false };
+    pub(crate) fn same_work(is_measured: bool) -> WorkOptions {
+        WorkOptions { same_work: true, is_measured, ..WorkOptions::default() }
+    }
 
     pub(super) fn kind_of(self, file: &LocalFile) -> RunKind {
-        if self.same_work {
+        if self.is_measured {
+            RunKind::Measured
+        } else if self.same_work {
             RunKind::FixedWork
         } else if self.rates {
             RunKind::Service

@@ -20,7 +20,7 @@ use super::round::Round;
 use super::search::Search;
 
 /// The factor on the noise of each key in step 1. With it, `slow` in the example above is a cause.
-const NOISE_FACTOR: f64 = 0.5;
+pub(super) const NOISE_FACTOR: f64 = 0.5;
 
 pub(super) struct ChangedRun<'s, 'a> {
     search: &'s mut Search<'a>,
@@ -53,9 +53,7 @@ impl<'s, 'a> ChangedRun<'s, 'a> {
 
     /// Returns whether the stacks without a cause have more than half of the change of the total.
     fn is_mostly_unexplained(&self) -> bool {
-        let input = self.search.input;
-        let unexplained = input.change_against_constant(self.search.all_remaining());
-        unexplained / input.change_against_constant(input.whole()) > 0.5
+        self.search.unexplained_part() > 0.5
     }
 
     /// Explains the best candidate, if there is one. Unlike a usual round, this one never takes a change of all requests for

@@ -18,7 +18,6 @@ use super::search::Search;
 use crate::ids::{ByFunction, ByNode, FunctionId};
 use crate::noise::LARGE_CHANGE;
 use crate::role::kind_by_name;
-use crate::sides::Sides;
 use crate::sums::{Sums, deviance};
 
 /// Functions are dominant if this many of them hold this part of all changes. If a heap doubles in three functions, each is
@@ -32,9 +31,6 @@ const MIN_FOLLOWED: f64 = 0.25;
 /// them. If a function goes from 30 to 70 samples beside 50 steady ones, its share proves nothing. Against a constant,
 /// it is a cause.
 const MIN_STEADY_SAMPLES: f64 = 100.0;
-/// The size of the constant, in baselines. It is so large that the real stacks hardly move its ratio: a leak that doubles is
-/// reported as doubled, also if the few other stacks have doubled too.
-const CONSTANT_REFERENCE: f64 = 100.0;
 
 pub(super) struct Dominant<'s, 'a> {
     search: &'s mut Search<'a>,
@@ -59,7 +55,7 @@ impl<'s, 'a> Dominant<'s, 'a> {
 
     /// Explains the dominant functions that have changed against the constant, and returns whether there are some.
     pub(super) fn explain_dominant_functions(self) -> bool {
-        let constant = self.constant();
+        let constant = self.search.constant();
         let mut functions = self.dominant_functions();
         functions.retain(|function| self.against(constant, *function).is_significant(self.input.noise));
         if functions.is_empty() {
@@ -88,12 +84,6 @@ impl<'s, 'a> Dominant<'s, 'a> {
         let steady = whole.before - followed;
         let is_too_little = steady <= whole.before / 2.0 || steady < MIN_STEADY_SAMPLES * noise.sample_weight;
         relative_change.abs() > noise.of_cost.max(STEADY_COST) && is_too_little
-    }
-
-    /// Returns imagined stacks that have kept their cost.
-    fn constant(&self) -> Sums {
-        let before = CONSTANT_REFERENCE * self.search.all_remaining().before;
-        Sums::of(Sides { before, after: before * self.input.expected_scale })
     }
 
     fn against(&self, constant: Sums, function: FunctionId) -> Candidate {

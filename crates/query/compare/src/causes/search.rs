@@ -8,6 +8,10 @@ use crate::locator::{CauseSite, Changed};
 use crate::sides::Sides;
 use crate::sums::Sums;
 
+/// The size of the constant, in baselines. It is so large that the real stacks hardly move its ratio: a leak that doubles is
+/// reported as doubled, also if the few other stacks have doubled too.
+const CONSTANT_REFERENCE: f64 = 100.0;
+
 pub(super) struct Search<'a> {
     pub(super) input: &'a Input<'a>,
     /// The self values of the stacks that remain.
@@ -54,6 +58,18 @@ impl<'a> Search<'a> {
     /// Returns the values of all stacks that remain.
     pub(super) fn all_remaining(&self) -> Sums {
         self.remaining_of(self.input.keys.total(FunctionId::ROOT))
+    }
+
+    /// Returns the part of the change of the total that the remaining stacks have.
+    pub(super) fn unexplained_part(&self) -> f64 {
+        let input = self.input;
+        input.change_against_constant(self.all_remaining()) / input.change_against_constant(input.whole())
+    }
+
+    /// Returns imagined stacks that have kept their cost.
+    pub(super) fn constant(&self) -> Sums {
+        let before = CONSTANT_REFERENCE * self.all_remaining().before;
+        Sums::of(Sides { before, after: before * self.input.expected_scale })
     }
 
     /// Returns whether stacks that end in a node remain.

@@ -25,8 +25,8 @@ pub const MIN_CAUSE: f64 = 0.007;
 /// At least this part of the change of a cause must show in its measured cost. If the load doubles and a timer goes from 1,000
 /// to 990 samples, its share has halved, but it is no saving. At 300 samples, it is.
 const MIN_MEASURED: f64 = 0.25;
-/// The frames `[not sampled]` and `[start-up]` of a recording grow on a busy machine, which is no regression. They are
-/// causes only if they add this part of the baseline. 15 % are missed time, but 200 % are work, such as that of many short
+/// The frames `[not sampled]` and `[start-up]` of a recording grow on a busy machine, which is no regression. In a service,
+/// they are causes only if they add this part of the baseline. 15 % are missed time, but 200 % are work, such as that of many short
 /// processes.
 const MAX_MISSED: f64 = 0.5;
 
@@ -42,8 +42,11 @@ impl Comparison {
         cause.values.change(self.expected_scale()) / cause.values.change(causes.scale) >= MIN_MEASURED
     }
 
+    /// A profiler can attach at any moment of a short run, and the total of a run shows its growth anyway. So no size of
+    /// these frames makes them a cause there.
     pub(super) fn is_missed_time(&self, cause: &Cause, causes: &Causes) -> bool {
-        may_be_missed(&self.names[cause.function], cause.values.change(causes.scale) / self.baseline())
+        let change = if self.is_of_runs { 0.0 } else { cause.values.change(causes.scale) / self.baseline() };
+        may_be_missed(&self.names[cause.function], change)
     }
 }
 

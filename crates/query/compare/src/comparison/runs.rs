@@ -17,7 +17,7 @@ impl Comparison {
             Runs::No => false,
             Runs::Perhaps => !self.is_changed_service(stacks, noise) && self.has_rest_kept_its_amount(stacks, noise),
             Runs::Likely => !self.is_changed_service(stacks, noise),
-            Runs::Yes => true,
+            Runs::Yes | Runs::Measured => true,
         }
     }
 
@@ -36,7 +36,7 @@ impl Comparison {
 
     /// Runs a search that expects a scale, and returns the ratio between the sides in the stacks that it does not explain.
     fn scale_of_rest(&mut self, stacks: &Stacks, noise: &Noise, expected_scale: f64) -> f64 {
-        causes::find(stacks, &self.names, &mut self.keys, noise, expected_scale, false).scale
+        causes::find(stacks, &self.names, &mut self.keys, noise, expected_scale, Runs::No).scale
     }
 }
 

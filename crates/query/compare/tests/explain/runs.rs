@@ -82,6 +82,28 @@ fn a_growth_of_many_functions_alike_names_none() {
     assert_eq!(compare(RUNS, &run(300), &run(600)).verdict(), Conclusion::GrewAlike);
 }
 
+#[test]
+fn a_measured_growth_of_many_functions_alike_names_their_root() {
+    let run = |samples: u32| {
+        let rounds = Vec::from_iter((0..8).map(|n| format!("main.hash;main.f{n} {samples}"))).join(", ");
+        format!("{rounds}, main.load 40")
+    };
+    let measured = |left: &str, right: &str| {
+        let comparison = compare(Setting { runs: Runs::Measured, ..SETTING }, left, right);
+        (describe(&comparison), comparison.common)
+    };
+    // `main.hash` goes from 400 to 600 samples, of 440.
+    assert_eq!(causes(&run(50), &run(75)), "");
+    assert_eq!(measured(&run(50), &run(75)), ("main.hash +45%".to_owned(), 0.0));
+    assert_eq!(measured(&run(75), &run(50)), ("main.hash -31%".to_owned(), 0.0));
+    assert_eq!(measured(&run(50), &run(52)), (String::new(), 0.0));
+}
+
+#[test]
+fn a_profiler_that_attaches_late_adds_no_cause() {
+    assert_eq!(causes("main.decode 57, [start-up] 3", "main.decode 44, [start-up] 37"), "");
+}
+
 /// The speed of the machine varies by up to 10 %. A run has 200 to 3,000 samples.
 #[test]
 fn the_causes_of_random_runs_are_found_and_never_backwards() {
