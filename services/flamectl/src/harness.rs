@@ -178,7 +178,8 @@ fn jmh(output: &str) -> Vec<Benchmark> {
         let Ok(score) = score.replace(',', ".").parse::<f64>() else { continue };
         if words[0].contains(':') {
             if let Some(last) = found.last_mut().filter(|_| words[0].ends_with("gc.alloc.rate.norm")) {
-                last.bytes = Some(score);
+                // JMH divides its own few allocations among the operations, which leaves a fraction of a byte.
+                last.bytes = Some(score.round());
             }
             continue;
         }
@@ -276,12 +277,13 @@ mod tests {
             Shop.price                          10   thrpt    5  2000.000 ± 10.000   ops/s\n\
             Shop.price:·gc.alloc.rate.norm      10   thrpt    5    24.000 ±  0.001    B/op\n\
             Shop.tax                           N/A    avgt    2     1,500            us/op\n\
+            Shop.tax:gc.alloc.rate.norm        N/A    avgt    2     0,002             B/op\n\
             Shop.ship                          N/A  sample  900     3.000 ?  0.100   ms/op\n\
             Shop.ship:p0.99                    N/A  sample          9.000            ms/op\n\
             Shop.once                          N/A      ss          2.000             s/op\n";
         let expected = [
             "Shop.price/10 500000.0 Some(24.0)",
-            "Shop.tax 1500.0 None",
+            "Shop.tax 1500.0 Some(0.0)",
             "Shop.ship 3000000.0 None",
             "Shop.once 2000000000.0 None",
         ];
