@@ -201,15 +201,15 @@ fn words_of_growth(report: &Report, total: &Total) -> String {
     }
 }
 
-/// Says why `regression>N%` passes, if a function is slower or the total may have grown.
+/// Says why `regression>N%` passes. Even a cheaper run can be slower code on a machine that was faster at that moment.
 fn words_of_pass(condition: &GateCondition, report: &Report, total: &Total) -> String {
-    match slower_words(report) {
-        Some(slower) if total.change < total.of_slower => {
-            format!("{}; others save what these add: {slower}", total.words())
-        }
-        _ if total.change > -total.clear => total.words() + &remark_on_hidden_growth(condition, total.clear),
-        _ => total.words(),
+    let mut words = total.words();
+    if total.change < total.of_slower
+        && let Some(slower) = slower_words(report)
+    {
+        words += &format!("; others save what these add: {slower}");
     }
+    words + &remark_on_hidden_growth(condition, total.clear)
 }
 
 /// Lists the slower functions with their measured amounts, if there are any.
@@ -229,7 +229,7 @@ pub(super) fn remark_on_hidden_growth(condition: &GateCondition, clear: f64) -> 
     if percent <= condition.number {
         return String::new();
     }
-    format!("; single runs can hide about {percent:.0}%, and `flamectl bench` repeats them")
+    format!("; single runs can hide a growth of {percent:.0}% or more: `flamectl bench` repeats them")
 }
 
 #[cfg(test)]
@@ -259,7 +259,10 @@ mod tests {
     fn the_result_has_the_measured_size_or_what_it_can_hide() {
         assert_eq!(gate(&runs(0.17)).text, "shop.Price (20.0 s → 40.0 s); whole run +17.0%");
         assert_eq!(gate(&without_cause(1.0)).text, "whole run +100.0%, and no function stands out");
-        assert!(gate(&without_cause(0.12)).text.starts_with("whole run +12.0%; single runs can hide about 20%"));
+        let remark = "; single runs can hide a growth of 20% or more: `flamectl bench` repeats them";
+        assert_eq!(gate(&without_cause(0.12)).text, format!("whole run +12.0%{remark}"));
+        assert_eq!(gate(&without_cause(-0.33)).text, format!("whole run -33.0%{remark}"));
+        assert!(gate(&runs(0.04)).text.ends_with(&format!("add: shop.Price (20.0 s → 40.0 s){remark}")));
     }
 
     #[test]
