@@ -98,9 +98,13 @@ fn python_in_a_container_has_no_time_on_sleeping_threads_and_none_of_native_work
 }
 
 fn path_with_failing_py_spy(dir: &TempDir) -> String {
-    let failing = dir.path().join("py-spy");
-    fs::write(&failing, "#!/bin/sh\necho 'Error: Unsupported version' >&2\nexit 1\n").unwrap();
-    fs::set_permissions(&failing, PermissionsExt::from_mode(0o755)).unwrap();
+    path_with_py_spy(dir, "echo 'Error: Unsupported version' >&2\nexit 1")
+}
+
+fn path_with_py_spy(dir: &TempDir, script: &str) -> String {
+    let program = dir.path().join("py-spy");
+    fs::write(&program, format!("#!/bin/sh\n{script}\n")).unwrap();
+    fs::set_permissions(&program, PermissionsExt::from_mode(0o755)).unwrap();
     format!("{}:{}", dir.path().display(), std::env::var("PATH").unwrap())
 }
 
@@ -134,6 +138,24 @@ fn perf_has_a_python_that_py_spy_cannot_read() {
     let mut running = Running::start(flamectl.env("PATH", path).arg(tools::python()).arg(source("threads.py")));
     assert!(running.wait().success() && running.errors().contains("--upgrade py-spy"), "{}", running.errors());
     Rows::of(&server, ALL).assert_has("", 1.8, 2.6);
+}
+
+#[test]
+#[ignore = "measures perf"]
+fn python_that_py_spy_has_missed_is_no_native_code() {
+    if !has_perf() {
+        return;
+    }
+    let server = Server::start(&[]);
+    let dir = tempdir().unwrap();
+    let path = path_with_py_spy(&dir, "echo 'py-spy> Sampling'\nexec sleep 60");
+    let mut flamectl = record_to(&server, &dir, &["--"]);
+    flamectl.env("PATH", path).arg(tools::python()).arg("-c");
+    flamectl.arg("import time\nwhile time.process_time() < 2: sum(range(10_000))");
+    assert!(Running::start(&mut flamectl).wait().success());
+    let rows = Rows::of(&server, ALL);
+    rows.assert_has("[not sampled]", 0.8, 2.2);
+    assert!(rows.seconds(|stack| stack.starts_with("[native code]")) < 0.2, "{rows:?}");
 }
 
 #[test]

@@ -121,6 +121,8 @@ impl Account {
         usage.window.samples().for_each(|sample| sampled.entry(sample.thread()).or_default().push(sample));
 
         let has_ids = !seen.by_thread.contains_key(&None);
+        // py-spy can also attach, and then end without a sample.
+        let has_missed_all = seen.by_thread.is_empty();
         let min_nanos = MIN_THREAD_NANOS.max(MIN_THREAD_PERIODS * seen.period_nanos);
         let mut groups = Vec::new();
         let mut rest = Group { used_nanos: usage.nanos, ..Group::default() };
@@ -146,7 +148,7 @@ impl Account {
         for mut group in groups.into_iter().chain([rest]).filter(|group| group.used_nanos > 0) {
             let blind_nanos = (group.used_nanos as f64 * seen.blind_share) as i64;
             let seen_nanos = group.seen_nanos(seen.period_nanos, sight).min(group.used_nanos - blind_nanos);
-            if seen_nanos > 0 && seen.has_all_calls {
+            if seen.has_all_calls && (seen_nanos > 0 || has_missed_all) {
                 // The time that the profiler has missed, as on a busy machine, is no more in native calls than elsewhere.
                 group.sampled.retain(|sample| !sample.frames().any(|frame| sight.is_runtime_code(frame)));
             } else if seen_nanos > 0 {
