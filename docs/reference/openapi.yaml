@@ -2691,7 +2691,7 @@ components:
         growthPerHour: { type: number, description: "The growth of memory in one instance, in `costUnit`." }
         hasGrownAsWhole: { type: boolean, description: "The own function has grown with all its callees alike, as it does with more calls." }
         headline: { type: string, description: "The service and the size, such as `catalog needs 76 % more CPU since 1.1`." }
-        id: { type: string, description: "A hash of `service`, `workload`, `container`, `deployment`, `profileType`, `function` and `version`." }
+        id: { type: string, description: "A hash of `service`, `workload`, `container`, `deployment`, `profileType`, `function` and `version`. A further step of a function adds its start." }
         instanceNames: { type: array, items: { type: string }, description: "The instances, if the change is confined to a few, or if only a few run its version." }
         instances: { $ref: "#/components/schemas/InstanceCount" }
         isGradual: { type: boolean, description: "The change took days, so `sinceMs` is only the end of its baseline." }
@@ -2794,7 +2794,7 @@ components:
       required: [service, profileType, status]
       properties:
         container: { type: string }
-        cost: { type: number, description: "The mean cost of all instances while they ran, in the unit of the cost of a finding." }
+        cost: { type: number, description: "The cost of one of several deployments in the last minutes of the range, in the unit of the cost of a finding." }
         deployment: { $ref: "#/components/schemas/Deployment" }
         profileType: { type: string }
         reason: { type: string, description: "The reason for the status. With `examined`, it is a limit of the search, if there is one." }
@@ -2931,7 +2931,7 @@ components:
         growthPerHour: { type: number, description: "The growth of memory in one instance, in `costUnit`." }
         hasGrownAsWhole: { type: boolean, description: "The own function has grown with all its callees alike, as it does with more calls." }
         headline: { type: string, description: "The service and the size, such as `catalog needs 76 % more CPU since 1.1`." }
-        id: { type: string, description: "A hash of `service`, `workload`, `container`, `deployment`, `profileType`, `function` and `version`." }
+        id: { type: string, description: "A hash of `service`, `workload`, `container`, `deployment`, `profileType`, `function` and `version`. A further step of a function adds its start." }
         instanceNames: { type: array, items: { type: string }, description: "The instances, if the change is confined to a few, or if only a few run its version." }
         instances: { $ref: "#/components/schemas/InstanceCount" }
         isGradual: { type: boolean, description: "The change took days, so `sinceMs` is only the end of its baseline." }

@@ -17,7 +17,7 @@ mod screen;
 mod subjects;
 
 use flamestore_detect::{BASELINE_MS, HistoryScope};
-use flamestore_flamegraph::quantity::{QuantityOptions, Summary};
+use flamestore_flamegraph::quantity::{Quantities, QuantityOptions};
 use flamestore_model::labels::names::SPAN_NAME;
 use flamestore_model::marks::Mark;
 use flamestore_model::measure::Gauge;
@@ -35,6 +35,9 @@ use history::StoredHistory;
 use rebuilds::Described;
 pub use screen::{AnalyseRequest, Candidate, RECENT_MS, RecheckRequest, ScreenOutcome, ScreenRequest, ScreenState};
 pub use subjects::Subject;
+
+/// The cost of a check is that of this time at the end of its range, so a gate sees which deployment has the traffic now.
+const LATEST_COST_MS: i64 = 2 * 60_000;
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct RegressionRequest {
@@ -70,11 +73,10 @@ impl DeploysRequest {
     pub const MAX_SUBJECTS: usize = MAX_MERGES;
 }
 
-async fn summary(history: &StoredHistory<'_>, from_ms: i64, until_ms: i64) -> Result<Summary, Fault> {
+async fn totals(history: &StoredHistory<'_>, from_ms: i64, until_ms: i64) -> Result<Quantities, Fault> {
     let (from_ms, until_ms) = history.stored_part(from_ms, until_ms);
     let scope = HistoryScope { from_ms, until_ms, ..HistoryScope::default() };
-    let quantities = history.quantities(&scope, QuantityOptions::default()).await?;
-    Ok(quantities.total.summary)
+    history.quantities(&scope, QuantityOptions::default()).await
 }
 
 impl Session {
@@ -129,10 +131,16 @@ impl Session {
         let deploys =
             if lists_deploys { history.deploys(rebuilds.as_ref(), from_ms, until_ms).await? } else { Vec::new() };
 
-        let summary = summary(&history, from_ms, until_ms).await?;
-        let (scale, _) = cost_unit(Gauge::of_type(&subject.profile_type));
+        let of_range = totals(&history, from_ms, until_ms).await?;
+        let mut cost = None;
+        if history.deployment.selector.is_some() {
+            // The newest profile may not have arrived.
+            let latest_from_ms = until_ms.min(self.limits.now_ms) - LATEST_COST_MS - of_range.longest_profile_ms;
+            let (scale, _) = cost_unit(Gauge::of_type(&subject.profile_type));
+            cost = Some(scale * totals(&history, latest_from_ms, until_ms).await?.total.summary.mean);
+        }
         // Refused profiles are often the most expensive ones, so the others prove nothing.
-        let has_refusals = summary.marks.contains(Mark::REFUSED_PROFILES);
+        let has_refusals = of_range.total.summary.marks.contains(Mark::REFUSED_PROFILES);
         let partial = has_refusals || !self.report.completeness().is_complete();
         let has_undivided_counts = !all_have_requests && history.has_undivided_counts(from_ms, until_ms).await?;
         let ExaminationResult { status, reason, traffic } = Examination {
@@ -155,7 +163,7 @@ impl Session {
         .outcome();
         let check =
             |status, reason| ServiceCheck { deployment: history.deployment.clone(), ..subject.check(status, reason) };
-        let services = vec![ServiceCheck { traffic, cost: Some(summary.mean * scale), ..check(status, reason) }];
+        let services = vec![ServiceCheck { traffic, cost, ..check(status, reason) }];
         let skipped_notices = notices_error.map(|fault| {
             check(CheckStatus::Skipped, Some(format!("the search for notices failed: {}", fault.message)))
         });

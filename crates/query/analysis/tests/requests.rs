@@ -234,9 +234,42 @@ async fn the_restart_of_more_than_a_thousand_pods_is_compared() {
     let (report, _) = store.run(ExamineRequest { request, subject: shop(), lists_deploys: false }).await;
     let [found] = &report.regressions[..] else { panic!("{report:?}") };
     assert_eq!((&*found.function, found.is_restart, found.since_ms), ("encode", true, restart_ms));
-    // Each pod needs 10 cores for 35 minutes, and 11 for 10.
-    let cores = 1_010.0 * (10.0 * 35.0 + 11.0 * 10.0) / 45.0;
-    assert!((report.services[0].cost.unwrap() / cores - 1.0).abs() < 0.01, "{:?}", report.services);
+}
+
+#[tokio::test]
+async fn the_cost_of_a_deployment_is_that_of_the_last_minutes() {
+    let rng = Arc::new(SeededRng::new(1));
+    let store = Store::empty(rng.clone()).await;
+    // 90 of 110 cores move from blue to green for the last 10 minutes.
+    for time_ms in (END_MS - HOUR_MS..END_MS).step_by(INTERVAL_MS as usize) {
+        let busy = if time_ms < END_MS - 2 * INTERVAL_MS { "blue" } else { "green" };
+        let of = |name: &str| profile(time_ms, if name == busy { 91 } else { 1 }, &[("environment", name)], &rng);
+        store.push(vec![of("blue"), of("green")]).await;
+    }
+    for (name, cores) in [("blue", 10.0), ("green", 100.0)] {
+        let request = RegressionRequest::everything(END_MS - HOUR_MS, END_MS);
+        let subject = Subject { deployment: [("environment".to_owned(), name.to_owned())].into(), ..shop() };
+        let (report, _) = store.run(ExamineRequest { request, subject, lists_deploys: false }).await;
+        assert_eq!(report.services[0].cost.map(f64::round), Some(cores), "{name}");
+    }
+}
+
+#[tokio::test]
+async fn each_step_of_a_function_is_listed_with_its_own_id() {
+    let rng = Arc::new(SeededRng::new(1));
+    let store = Store::empty(rng.clone()).await;
+    let from_ms = END_MS - 15 * HOUR_MS;
+    // A pod goes from 10 to 13 cores, and then to 14.
+    for time_ms in (from_ms..END_MS).step_by(INTERVAL_MS as usize) {
+        let cores = [1, 4, 5][((time_ms - from_ms) / (5 * HOUR_MS)) as usize];
+        store.push(vec![profile(time_ms, cores, &[], &rng)]).await;
+    }
+    let request = RegressionRequest::everything(from_ms, END_MS);
+    let (report, _) = store.run(ExamineRequest { request, subject: shop(), lists_deploys: false }).await;
+    let [first, second] = &report.regressions[..] else { panic!("{report:?}") };
+    assert_eq!([first, second].map(|step| step.cost.round()), [3.0, 1.0]);
+    assert_eq!(first.id, flamestore_report::wording::id(first));
+    assert_ne!(first.id, second.id);
 }
 
 #[tokio::test]

@@ -37,8 +37,8 @@ const RECENT_PROFILES: i64 = 4;
 /// A fast growth has ended if it stands still for this long, as that of a cache does when it is full.
 const STILL_MS: i64 = 40 * MINUTE_MS;
 /// Drift can take back a rise that is smaller than this part of the old share. So if a function went from 20 to 23 %, a
-/// quarter of an hour at 20 % in the same version ends nothing. It does end a finding that only the first minutes of a
-/// deploy have shown.
+/// quarter of an hour at 20 % in the same version ends nothing. In the first hour of a version, it does end a finding
+/// that only its first minutes have shown.
 const MIN_CLEAR_RISE: f64 = 0.5;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -167,11 +167,11 @@ impl<'a, H: History> Recent<'a, H> {
         let Sides { before, after } = known.shares.map(|estimate| estimate.share);
         let progress = progress(known, share);
         let is_same_code = known.scopes.after.version.as_deref().unwrap_or("") == span.version;
-        let has_full_side = known.scopes.after.length() >= SIDE_MS;
+        let is_early = known.scopes.after.length() < SIDE_MS && self.scope.until_ms - known.since_ms < HOUR_MS;
         let is_clearly_below = Share { value: after, ..share }.score(share, 0.0) < -CLEAR_SCORE;
         Ok(if progress >= 0.5 {
             Recheck::Holds
-        } else if is_same_code && has_full_side && after - before < MIN_CLEAR_RISE * before {
+        } else if is_same_code && !is_early && after - before < MIN_CLEAR_RISE * before {
             if is_version(span, &known.version) { Recheck::Holds } else { Recheck::Unknown }
         } else if progress < 0.35 && is_clearly_below {
             Recheck::Ended

@@ -163,6 +163,7 @@ pub const BYTES: &str = "bytes";
 #[serde(rename_all = "camelCase")]
 pub struct Regression {
     /// A hash of `service`, `workload`, `container`, `deployment`, `profileType`, `function` and `version`.
+    /// A further step of a function adds its start.
     pub id: String,
     /// A hash of `service`, `workload`, `container` and `version`. It is the same for all causes of one version in all
     /// deployments, and for the changes of a service without a deploy.
@@ -543,7 +544,7 @@ pub struct ServiceCheck {
     /// The changes that [counts of requests](findings.md#counts-of-requests) show to be traffic, in words.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub traffic: Option<String>,
-    /// The mean cost of all instances while they ran, in the unit of the cost of a finding.
+    /// The cost of one of several deployments in the last minutes of the range, in the unit of the cost of a finding.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cost: Option<f64>,
 }

@@ -145,6 +145,13 @@ pub fn id(regression: &Regression) -> String {
     hash(regression, &more)
 }
 
+/// Returns the id of a step whose function has another one. The estimated start can move, so a stored finding
+/// [keeps](Regression::keep_id_of) its first id.
+pub fn id_of_step(regression: &Regression) -> String {
+    let start = regression.since_ms.to_string();
+    hash(regression, &[("id", &id(regression)), ("start", &start)])
+}
+
 /// Returns the group of a regression.
 pub fn group(regression: &Regression) -> String {
     hash(regression, &[])

@@ -922,7 +922,10 @@ export interface Regression {
   hasGrownAsWhole?: boolean;
   /** The service and the size, such as `catalog needs 76 % more CPU since 1.1`. */
   headline?: string;
-  /** A hash of `service`, `workload`, `container`, `deployment`, `profileType`, `function` and `version`. */
+  /**
+   * A hash of `service`, `workload`, `container`, `deployment`, `profileType`, `function` and `version`.
+   * A further step of a function adds its start.
+   */
   id: string;
   /** The instances, if the change is confined to a few, or if only a few run its version. */
   instanceNames?: string[];
@@ -1098,7 +1101,7 @@ export interface RuntimeEffect {
 /** The outcome of the search in one profile type of a service. */
 export interface ServiceCheck {
   container?: string;
-  /** The mean cost of all instances while they ran, in the unit of the cost of a finding. */
+  /** The cost of one of several deployments in the last minutes of the range, in the unit of the cost of a finding. */
   cost?: number;
   deployment?: Deployment;
   profileType: string;
@@ -1298,7 +1301,10 @@ export interface TrackedRegression {
   hasGrownAsWhole?: boolean;
   /** The service and the size, such as `catalog needs 76 % more CPU since 1.1`. */
   headline?: string;
-  /** A hash of `service`, `workload`, `container`, `deployment`, `profileType`, `function` and `version`. */
+  /**
+   * A hash of `service`, `workload`, `container`, `deployment`, `profileType`, `function` and `version`.
+   * A further step of a function adds its start.
+   */
   id: string;
   /** The instances, if the change is confined to a few, or if only a few run its version. */
   instanceNames?: string[];

@@ -3,6 +3,7 @@
 use flamestore_detect::{BASELINE_MS, Finding, HistoryScope, LoadChange, Sufficiency};
 use flamestore_model::Fault;
 use flamestore_report::regressions::{Regression, RegressionKind};
+use flamestore_report::wording::id_of_step;
 use flamestore_verdict::regressions::requests::TrafficRemark;
 use flamestore_verdict::regressions::versions::{ROLLOUT_MS, current, is_rebuilt, repeats_rebuild};
 
@@ -79,6 +80,12 @@ impl StoredHistory<'_> {
         }
         if let Some(fault) = &detection.notices_error {
             tracing::warn!(service = self.subject.service, %fault, "cannot look for notices");
+        }
+        let all = Vec::from_iter(described.iter().map(|(_, one)| one.clone()));
+        for (_, one) in &mut described {
+            if all.iter().any(|earlier| one.is_step_on_top_of(earlier)) {
+                one.id = id_of_step(one);
+            }
         }
         Ok(Described {
             found: described,

@@ -79,7 +79,6 @@ impl StoredHistory<'_> {
         if !self.subject.is_further_measure {
             relevance::apply(detection, self.session.limits.min_regression);
         }
-        relevance::keep_one_step_of_each_function(detection);
     }
 
     /// Returns whether the requests of a finding about all of them still cost more.

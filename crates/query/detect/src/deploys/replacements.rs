@@ -125,7 +125,8 @@ fn is_ending(fleet: &Fleet, index: usize, instances: &[InstanceSpan]) -> bool {
 /// shows only with its first profile, and an old one seems to run until it has shut down and missed one. So the rollout
 /// must have started an instance in the last minutes, and one of these must hold:
 ///
-/// - The new instances are as many as the old ones.
+/// - The new instances are as many as the old ones, and all have started lately or an old one has stopped. A slow scale-up
+///   has neither.
 /// - They are a quarter as many, which is the first batch in Kubernetes, and it is too early to see an old one stop.
 /// - Half of the old ones have stopped, one of them lately, and the new ones outnumber the rest.
 fn maybe_complete(fleet: &Fleet, instances: &[InstanceSpan], from_ms: i64, now_ms: i64) -> Option<Replacement> {
@@ -137,7 +138,7 @@ fn maybe_complete(fleet: &Fleet, instances: &[InstanceSpan], from_ms: i64, now_m
     let has_started_one = new.iter().any(|instance| is_recent(instance.first_ms));
     let has_stopped_one = old.iter().any(|instance| !runs(instance) && is_recent(instance.last_ms));
 
-    let has_all_new = new.len() >= old.len();
+    let has_all_new = new.len() >= old.len() && (is_recent(from_ms) || remaining < old.len());
     let has_first_batch = 4 * new.len() >= old.len() && !fleet.continues_after(from_ms);
     let has_replaced_most = has_stopped_one && 2 * remaining <= old.len() && remaining < new.len();
     if !(has_started_one && (has_all_new || has_first_batch || has_replaced_most)) {
@@ -258,6 +259,17 @@ mod tests {
         // Only the first batch of a quick rollout has sent profiles.
         assert_eq!([1, 2].map(|age| with_new(8, 2, age)), [true, false]);
         assert!(!with_new(8, 1, 1));
+    }
+
+    #[test]
+    fn a_slow_scale_up_is_no_ending_restart_unless_an_old_pod_has_stopped() {
+        // Ten pods get one more in each minute.
+        let grown = |now: i64, end_of_first: i64| {
+            let old = (0..10).map(|pod| 0..if pod == 0 { end_of_first } else { now });
+            ends_with_restart(old.chain((100..now).map(|start| start..now)))
+        };
+        assert_eq!([110, 130, 150].map(|now| grown(now, now)), [false; 3]);
+        assert!(grown(110, 102));
     }
 
     #[test]

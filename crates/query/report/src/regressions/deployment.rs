@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::SAME_START_MS;
 use super::{Regression, RegressionState};
-use crate::wording::id;
+use crate::wording::{id, id_of_step};
 
 /// One [deployment](findings.md#deployments) of a service. Each is examined alone.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
@@ -57,12 +58,18 @@ impl Regression {
             && self.deployment.may_be(deployment)
     }
 
-    /// Takes the id of the stored finding that this is, if that was opened before its deployment had all its labels.
+    /// Takes the id of the stored finding that this is. That may have been opened before its deployment had all its labels, or
+    /// with another estimate of its start. A new step of a function leaves the stored ones their ids.
     pub fn keep_id_of<'a>(&mut self, stored: impl IntoIterator<Item = &'a Regression>) {
         let lasting = stored.into_iter().filter(|known| known.state != RegressionState::Resolved);
-        let same = Vec::from_iter(lasting.filter(|known| self.differs_only_in_labels_from(known)));
-        if let Some(known) = same.first().filter(|_| same.iter().all(|known| known.id != self.id)) {
+        let of_function = lasting.filter(|known| self.differs_only_in_labels_from(known));
+        let (other_steps, same): (Vec<_>, Vec<_>) = of_function.partition(|known| self.is_other_step_than(known));
+        let has_other_start = |known: &Regression| known.since_ms.abs_diff(self.since_ms) > SAME_START_MS;
+        let best = same.into_iter().min_by_key(|known| (has_other_start(known), known.id != self.id));
+        if let Some(known) = best {
             self.id.clone_from(&known.id);
+        } else if !other_steps.is_empty() {
+            self.id = id_of_step(self);
         }
     }
 

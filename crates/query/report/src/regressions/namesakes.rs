@@ -18,10 +18,8 @@ impl Regression {
     /// Takes the id of its label, if a known namesake has its id, or if it is known by that one already.
     pub fn avoid_id_of_namesake<'a>(&mut self, known: impl IntoIterator<Item = &'a Regression>) {
         let Some(of_label) = self.id_of_label() else { return };
-        if known
-            .into_iter()
-            .any(|other| other.id == of_label || (other.id == self.id && other.has_other_file_than(self)))
-        {
+        let mut known = known.into_iter().filter(|other| !self.is_other_step_than(other));
+        if known.any(|other| other.id == of_label || (other.id == self.id && other.has_other_file_than(self))) {
             self.id = of_label;
         }
     }

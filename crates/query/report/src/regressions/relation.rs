@@ -79,6 +79,24 @@ impl Regression {
         if self.has_program_of(other) { self.identity().relation(&other.identity()) } else { Relation::Other }
     }
 
+    /// Returns whether this finding raises the function of an earlier one further, as from 20 to 25 % after a rise from 10 to 20 %.
+    pub fn is_step_on_top_of(&self, earlier: &Regression) -> bool {
+        let is_step = |one: &Regression| one.kind != RegressionKind::Growth && !one.is_gradual;
+        is_step(self)
+            && is_step(earlier)
+            && (&self.profile_type, &self.version) == (&earlier.profile_type, &earlier.version)
+            && self.has_program_of(earlier)
+            && !self.has_other_file_than(earlier)
+            && earlier.identity().is_continued_by(&self.identity())
+            && self.since_ms > earlier.since_ms.saturating_add_unsigned(SAME_START_MS)
+            && self.before.share > (earlier.before.share + earlier.after.share) / 2.0
+    }
+
+    /// Returns whether one of two findings is a step on top of the other. Each is then stored and accepted by itself.
+    pub fn is_other_step_than(&self, other: &Regression) -> bool {
+        self.is_step_on_top_of(other) || other.is_step_on_top_of(self)
+    }
+
     /// Returns whether two findings are about one service, container, workload and deployment.
     pub fn has_program_of(&self, other: &Regression) -> bool {
         // Findings of versions up to 0.4 name no workload.

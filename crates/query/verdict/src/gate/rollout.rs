@@ -12,11 +12,10 @@
 //! 4. It *passes*.
 //!
 //! Each deployment that got the version counts, so the outcome is that of the worst. The lack of data in one is excused if
-//! the same program was judged in another, and either:
+//! the same program was judged in another, it has cost less than half as much as that one in the last minutes, and either:
 //!
-//! - it is nearly idle, so waiting would not help, and it costs less than the judged one. A standby that has just got the
-//!   traffic does not;
-//! - no version is asked for, it is new, and it costs less than half as much as the judged one. An example is a preview.
+//! - it is nearly idle, so waiting would not help. A standby that has just got the traffic costs too much;
+//! - no version is asked for, and it is new. An example is a preview.
 //!
 //! A pass names the excused deployments, each with its reason.
 
@@ -171,10 +170,12 @@ impl RolloutGate {
     }
 
     fn is_excused(&self, check: &ServiceCheck, all: &[&ServiceCheck]) -> bool {
-        let Some(judged) = stand_in(check, all) else { return false };
+        // Queriers up to version 0.7 send no cost.
+        let costs = check.cost.zip(stand_in(check, all).and_then(|judged| judged.cost));
+        let is_small = costs.is_some_and(|(own, of_judged)| 2.0 * own < of_judged);
         match sufficiency_of(check) {
-            Some(Sufficiency::TooFewSamples) => cost(check) < cost(judged),
-            Some(Sufficiency::TooShort) => self.version.is_none() && 2.0 * cost(check) < cost(judged),
+            Some(Sufficiency::TooFewSamples) => is_small,
+            Some(Sufficiency::TooShort) => is_small && self.version.is_none(),
             _ => false,
         }
     }
@@ -194,11 +195,7 @@ fn stand_in<'a>(check: &ServiceCheck, all: &[&'a ServiceCheck]) -> Option<&'a Se
             && other.container == check.container
             && other.profile_type == check.profile_type
     });
-    judged.max_by(|a, b| cost(a).total_cmp(&cost(b)))
-}
-
-fn cost(check: &ServiceCheck) -> f64 {
-    check.cost.unwrap_or(0.0)
+    judged.max_by(|a, b| a.cost.unwrap_or(0.0).total_cmp(&b.cost.unwrap_or(0.0)))
 }
 
 /// A restart or a step has no version. The gate waits for it while it is young, so it counts once it is proven.
@@ -482,6 +479,21 @@ mod tests {
         let waiting = gate.judge(&two_deployments([None, Some(young.as_str())])).text;
         let way_out = r#"to judge only app in production, add the labels {env="production"} to the selector"#;
         assert_eq!(waiting, format!("too little data: app in staging: {young}; {way_out}"));
+    }
+
+    #[test]
+    fn a_standby_blocks_if_it_has_got_traffic_or_a_cost_is_unknown() {
+        let idle = reason_of(Sufficiency::TooFewSamples);
+        let outcome_with = |of_judged: Option<f64>, of_standby: Option<f64>| {
+            let mut report = two_deployments([None, Some(idle.as_str())]);
+            report.services[0].cost = of_judged;
+            report.services[1].cost = of_standby;
+            gate_of_version_2().judge(&report).outcome
+        };
+        assert_eq!(outcome_with(Some(10.0), Some(0.0)), Passes);
+        assert_eq!(outcome_with(Some(6.0), Some(4.0)), TooLittleData);
+        assert_eq!(outcome_with(Some(10.0), None), TooLittleData);
+        assert_eq!(outcome_with(None, Some(0.0)), TooLittleData);
     }
 
     #[test]

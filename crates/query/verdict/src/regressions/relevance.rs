@@ -16,9 +16,9 @@
 //!
 //! Leaks and waiting are no parts of a cost, so these rules do not apply to them.
 //!
-//! A finding that has alerted becomes a notice again only if it [fails them at half of the limit](is_far_below_limit).
+//! A finding that has alerted becomes a notice again only if it [falls far below them](is_far_below_limit).
 
-use flamestore_detect::{Detection, Evidence, Finding};
+use flamestore_detect::{Detection, Finding};
 use flamestore_model::frame::RuntimeWork;
 use flamestore_report::regressions::{MeasuredChange, percent};
 
@@ -74,37 +74,16 @@ pub fn apply<E>(detection: &mut Detection<E>, min_change: f64) {
     }
 }
 
-/// Keeps one of the steps that have raised a function further and further, because they share an id. It follows [`apply`], so
-/// that no notice replaces a regression.
-pub fn keep_one_step_of_each_function<E>(detection: &mut Detection<E>) {
-    let all = [detection.regressions.as_slice(), &detection.notices].concat();
-    let stays = |found: &Finding| !all.iter().any(|other| takes_place_of(other, found));
-    detection.regressions.retain(stays);
-    detection.notices.retain(stays);
-}
-
-/// The latest open regression stays, because the earlier ones may be accepted. Without one, the largest step stays.
-fn takes_place_of(found: &Finding, other: &Finding) -> bool {
-    let is_step = |one: &Finding| matches!(one.evidence, Evidence::Share { .. });
-    if !is_step(found) || !is_step(other) || (&found.function, &found.version) != (&other.function, &other.version) {
-        return false;
-    }
-    let alerts = |one: &Finding| !one.is_notice() && one.ended_ms.is_none();
-    match (alerts(found), alerts(other)) {
-        (true, true) => found.since_ms > other.since_ms,
-        (true, false) => true,
-        (false, true) => false,
-        (false, false) => found.change > other.change,
-    }
-}
-
-/// Returns whether a finding would be a notice for its size even at half of the limit. Its alert then ends, as that of a
-/// cause that added 6 % in its first minutes and 1 % since. One that varies between 4 and 6 % keeps its alert. `all` are the
-/// findings of its analysis.
+/// Returns whether a finding is a notice whose causes add less than half of the limit, or whose whole cost has fallen. Its
+/// alert then ends, as that of a cause that added 6 % in its first minutes and 1 % since. It stays if the causes vary between
+/// 4 and 6 %, or the whole cost between 1 and 3 %. `all` are the findings of its analysis.
 pub fn is_far_below_limit(found: &Finding, all: &[Finding], min_change: f64) -> bool {
     let unjudged = |one: &Finding| Finding { notice_reason: None, ..one.clone() };
+    if !found.is_notice() || unjudged(found).is_notice() || !is_part_of_cost(found) {
+        return false;
+    }
     let causes = Vec::from_iter(all.iter().map(unjudged));
-    found.is_notice() && !unjudged(found).is_notice() && why_notice(found, &causes, min_change / 2.0).is_some()
+    change_of_causes(found, &causes) < min_change / 2.0 || change_of_whole_cost(found).is_some_and(|whole| whole < 0.0)
 }
 
 /// Applies the rules to a finding that has the whole change of its version.
@@ -114,11 +93,10 @@ pub fn judged_alone(found: Finding, min_change: f64) -> Finding {
 
 /// Returns a clause that follows "because", or `None` for a regression.
 fn why_notice(found: &Finding, all: &[Finding], min_change: f64) -> Option<String> {
-    if found.leak().is_some() || found.waiting().is_some() {
+    if !is_part_of_cost(found) {
         return None;
     }
-    let causes = all.iter().filter(|other| !other.is_notice() && adds_to(other, found));
-    if causes.map(change_with_effects).sum::<f64>() < min_change {
+    if change_of_causes(found, all) < min_change {
         return Some(format!("the causes of this change add less than {} %", (min_change * 1000.0).round() / 10.0));
     }
     let whole = change_of_whole_cost(found)?;
@@ -130,6 +108,14 @@ fn why_notice(found: &Finding, all: &[Finding], min_change: f64) -> Option<Strin
     } else {
         format!("the whole cost has grown by only {}", percent(whole))
     })
+}
+
+fn is_part_of_cost(found: &Finding) -> bool {
+    found.leak().is_none() && found.waiting().is_none()
+}
+
+fn change_of_causes(found: &Finding, all: &[Finding]) -> f64 {
+    all.iter().filter(|other| !other.is_notice() && adds_to(other, found)).map(change_with_effects).sum()
 }
 
 /// Returns the larger of two figures, because each can hide a regression. The measured one does at a lower load. The one at equal
@@ -159,7 +145,7 @@ fn change_with_effects(cause: &Finding) -> f64 {
 #[cfg(test)]
 mod tests {
     use flamestore_compare::Sides;
-    use flamestore_detect::{LoadChange, Sufficiency};
+    use flamestore_detect::{Evidence, LoadChange, Sufficiency};
     use flamestore_report::regressions::{RuntimeEffect, Waiting};
 
     use super::*;
@@ -217,29 +203,21 @@ mod tests {
     }
 
     #[test]
-    fn a_further_step_takes_the_place_of_the_first_if_it_would_alert_by_itself() {
-        let later = |change: f64| Finding { since_ms: 4 * 3_600_000, ..cause(change, change) };
-        let kept = |first: f64, second: Finding| {
-            let mut detection = judged(&[cause(first, first), second], 0.05);
-            keep_one_step_of_each_function(&mut detection);
-            Vec::from_iter(detection.regressions.iter().chain(&detection.notices).map(|one| one.change))
-        };
-        assert_eq!([0.1, 0.051, 0.049].map(|change| kept(0.3, later(change))), [[0.1], [0.051], [0.3]]);
-        assert_eq!(kept(0.3, Finding { ended_ms: Some(i64::MAX), ..later(0.5) }), [0.3]);
-        assert_eq!(kept(0.3, Finding { notice_reason: Some(MAY_BE_TRAFFIC.into()), ..later(0.5) }), [0.3]);
-        assert_eq!([0.01, 0.04, 0.3].map(|change| kept(0.03, later(change))), [[0.03], [0.04], [0.3]]);
-        assert_eq!(kept(0.3, Finding { version: None, ..later(0.1) }), [0.3, 0.1]);
+    fn an_ended_regression_stays_beside_a_larger_notice_of_its_function() {
+        let ended = Finding { ended_ms: Some(i64::MAX), ..cause(0.08, 0.08) };
+        let notice = Finding { since_ms: 4 * 3_600_000, notice_reason: Some(MAY_BE_TRAFFIC.into()), ..cause(0.1, 0.1) };
+        assert_eq!(judged(&[ended.clone(), notice], 0.05).regressions, [ended]);
     }
 
     #[test]
-    fn an_alert_ends_only_below_half_of_the_limit() {
+    fn an_alert_ends_only_below_half_of_the_limit_or_for_a_fallen_cost() {
         let ends = |found: &[Finding]| {
             let Detection { regressions, notices, .. } = judged(found, 0.05);
             let all = [notices, regressions].concat();
             is_far_below_limit(&all[0], &all, 0.05)
         };
         assert_eq!([0.024, 0.026, 0.06].map(|change| ends(&[cause(change, change)])), [true, false, false]);
-        assert_eq!([0.012, 0.013].map(|whole| ends(&[cause(0.06, whole)])), [true, false]);
+        assert_eq!([-0.001, 0.001].map(|whole| ends(&[cause(0.06, whole)])), [true, false]);
         assert!(!ends(&[cause(0.02, 0.04), cause(0.02, 0.04)]), "the causes add up");
         let evidence = Evidence::Share { work: None, is_certain: false };
         assert!(!ends(&[Finding { evidence, ..cause(0.2, 0.2) }]), "a doubt is no smaller size");

@@ -64,11 +64,12 @@ impl Tracked {
     }
 
     /// Returns whether accepting this finding with its incident accepts another one. A finding that alerts by default is
-    /// not accepted along with one that does not.
+    /// not accepted along with one that does not. Two steps of one function share an alert, but are two incidents.
     fn takes_along(&self, other: &Tracked) -> bool {
         let alerts = |one: &Tracked| !one.regression.is_notice && !one.regression.is_about_lock();
         let has_ended = |one: &Tracked| one.regression.ended_ms.is_some();
-        let is_related = self.shares_alert_with(other) || self.regression.is_of_same_incident(&other.regression);
+        let shares_alert = self.shares_alert_with(other) && !self.regression.is_other_step_than(&other.regression);
+        let is_related = shares_alert || self.regression.is_of_same_incident(&other.regression);
         is_related && has_ended(self) == has_ended(other) && (alerts(self) || !alerts(other))
     }
 }

@@ -44,11 +44,13 @@ fn a_rise_that_only_the_first_minutes_of_a_version_had_ends_even_if_it_is_small(
         let new = |at| with_cart(within(2 * HOUR..2 * HOUR + early_minutes, at, 0.26, 0.21));
         Script::new(SHARES).pods(3, "1", 0..2 * HOUR, |_| with_cart(0.2)).pods(3, "2", 2 * HOUR..2 * HOUR + age, new)
     };
-    let state = |early_minutes: usize| {
-        let later = until(early_minutes + 15, early_minutes);
+    let state = |early_minutes: usize, age: usize| {
+        let later = until(age, early_minutes);
         now(recheck(&later, later.measure(), &until(early_minutes, early_minutes).only(), later.end_ms()))
     };
-    assert_eq!([8, HOUR].map(state), [Recheck::Ended, Recheck::Holds]);
+    assert_eq!([state(8, 23), state(40, 55)], [Recheck::Ended, Recheck::Holds]);
+    // After the first hour, the side is only short because no analysis has renewed it.
+    assert_eq!([state(8, 55), state(8, 65)], [Recheck::Ended, Recheck::Holds]);
 }
 
 #[test]

@@ -7,9 +7,9 @@ use super::*;
 const MIB: f64 = 1_048_576.0;
 
 /// Chooses a finding with its incident.
-struct ById(&'static str);
+struct ById<'a>(&'a str);
 
-impl Choice for ById {
+impl Choice for ById<'_> {
     fn selects(&self, finding: &Regression) -> bool {
         finding.id == self.0
     }
@@ -164,6 +164,63 @@ fn only_a_far_smaller_size_of_the_same_cause_ends_its_alert() {
         find(&mut findings, &[notice], 250);
         assert_eq!((findings.listed().count(), firing(&findings).len()), (1, alerts));
     }
+}
+
+/// A step of `encode` without a deploy, with the id that an analysis has given it.
+fn step(id: &str, minute: i64, before: f64, after: f64) -> Candidate {
+    let mut found = candidate("encode", None);
+    found.regression.id = id.into();
+    found.regression.since_ms = minute * MINUTE;
+    found.regression.before.share = before;
+    found.regression.after.share = after;
+    found.regression.cost = after - before;
+    found
+}
+
+/// Returns the findings, and the id of the second step.
+fn with_two_steps() -> (Findings, String) {
+    let mut findings = Findings::default();
+    let first = step("plain", 60, 0.1, 0.3);
+    find(&mut findings, std::slice::from_ref(&first), 110);
+    find(&mut findings, &[step("at 300", 300, 0.3, 0.34), first], 350);
+    let id = findings.tracked[1].regression.id.clone();
+    (findings, id)
+}
+
+#[test]
+fn a_further_step_keeps_its_id_when_its_start_moves_or_the_first_leaves_the_range() {
+    let (mut findings, second) = with_two_steps();
+    find(&mut findings, &[step("at 305", 305, 0.3, 0.34), step("plain", 60, 0.1, 0.3)], 400);
+    find(&mut findings, &[step("plain", 300, 0.3, 0.34)], 1800);
+    assert_eq!(shown(&findings), ["plain Open 110", &*format!("{second} Open 350")]);
+    assert_eq!(firing(&findings), ["cpu encode"]);
+}
+
+#[test]
+fn each_step_is_accepted_and_ends_by_itself() {
+    let (mut findings, second) = with_two_steps();
+    findings.accept(&ById(&second), &[], &by_alice(), 355 * MINUTE).unwrap();
+    assert_eq!(shown(&findings), ["plain Open 110", &*format!("{second} Accepted 350")]);
+    assert_eq!(firing(&findings), ["cpu encode"]);
+
+    let (mut findings, second) = with_two_steps();
+    findings.accept(&ById("plain"), &[], &by_alice(), 355 * MINUTE).unwrap();
+    assert_eq!(firing(&findings), ["cpu encode"]);
+    let mut undone = step("at 300", 300, 0.3, 0.34);
+    undone.regression.ended_ms = Some(400 * MINUTE);
+    find(&mut findings, &[step("plain", 60, 0.1, 0.3), undone], 420);
+    assert_eq!(shown(&findings), ["plain Accepted 110", &*format!("{second} Resolved 350")]);
+    assert!(firing(&findings).is_empty());
+}
+
+#[test]
+fn a_further_step_that_was_stored_with_the_plain_id_keeps_it() {
+    let mut findings = Findings::default();
+    find(&mut findings, &[step("plain", 300, 0.2, 0.5)], 350);
+    find(&mut findings, &[step("at 300", 300, 0.2, 0.5), step("plain", 60, 0.1, 0.2)], 400);
+    let [second, first] = &findings.tracked[..] else { panic!("{findings:?}") };
+    assert_eq!((&*second.regression.id, second.regression.since_ms), ("plain", 300 * MINUTE));
+    assert_ne!(first.regression.id, "plain");
 }
 
 fn with_accepted_notice() -> Findings {
