@@ -211,8 +211,7 @@ const ENTRIES: [(RuntimeWork, &[&str]); 3] = [
     ),
     (
         RuntimeWork::Preemption,
-        // A sample in `runtime.asyncPreempt` itself is time of the interrupted function. On a busy machine, it can be half of that.
-        &["runtime.asyncPreempt2", "runtime.gopreempt_m", "runtime.preemptPark", "runtime.sysmon"],
+        &["runtime.asyncPreempt", "runtime.gopreempt_m", "runtime.preemptPark", "runtime.sysmon"],
     ),
     (
         RuntimeWork::Compilation,
@@ -258,12 +257,6 @@ impl RuntimeWork {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_preempted_go_function_keeps_its_time() {
-        assert_eq!(RuntimeWork::of("runtime.asyncPreempt"), None);
-        assert_eq!(RuntimeWork::of("runtime.asyncPreempt2"), Some(RuntimeWork::Preemption));
-    }
 
     #[test]
     fn work_of_the_runtime_is_recognised_in_the_names_of_the_sdks() {

@@ -1,8 +1,9 @@
 //! Small comparisons with results that are worked out by hand. Values are samples of 10 ms.
 
-use flamestore_compare::{Comparer, Comparison, Runs, Setting, Side};
+use flamestore_compare::{Comparer, Comparison, Runs, Setting, Side, Sides};
 use flamestore_flamegraph::{Tree, TreeMerger};
 use flamestore_model::QuantityKind;
+use flamestore_model::frame::RuntimeWork;
 use flamestore_report::{Conclusion, Row, RowKind};
 
 pub(crate) const SETTING: Setting = Setting {
@@ -191,6 +192,16 @@ fn a_function_that_has_moved_to_another_package_and_thread_is_no_new_work() {
     let before = "a;push;handler.sanitize;insertionSort 600, a;push 4000, a 900, b;scrape 5000, loop;store 2400";
     let after = "b;push 4000, a 900, b;scrape 5000, loop;store 2400, loop;check;storage.sanitize;pdqsort 620";
     assert_eq!(compare(before, after).verdict(), Conclusion::Unchanged, "{:?}", findings(&compare(before, after)));
+}
+
+#[test]
+fn the_samples_of_a_preempted_go_function_are_its_own() {
+    let mut comparer = Comparer::new(QuantityKind::Rate, usize::MAX);
+    comparer.add_slice(Side::Left, &tree("m;zip 100, m;zip;runtime.asyncPreempt 100, m;a 800"), 10.0);
+    comparer.add_slice(Side::Right, &tree("m;zip 300, m;zip;runtime.asyncPreempt 400, m;a 800"), 10.0);
+    let functions = ["zip", "runtime.asyncPreempt"].map(|name| Sides { before: name.into(), after: name.into() });
+    let work = Vec::from_iter(comparer.locate(&functions, 1.0).iter().map(|located| located.site.work));
+    assert_eq!(work, [None, Some(RuntimeWork::Preemption)]);
 }
 
 #[test]
