@@ -182,11 +182,11 @@ fn a_scale_up_after_a_rollout_counts() {
 }
 
 #[test]
-fn a_version_counts_from_the_end_of_a_stuck_pod() {
-    // The last pod of version 1 ends in minute 22. Version 2 then has six pods for three minutes, and two for five: 3.5 pods.
+fn a_peak_beside_a_stuck_pod_is_no_rollout() {
+    // Version 2 has two pods, and six in five of twenty minutes: 3 pods. The last pod of version 1 ends at that peak.
     let stuck = 0..22;
     let shop = Shop::with_pods(&[stuck], &[10..30, 10..30, 20..25, 20..25, 20..25, 20..25]);
-    assert_eq!(totals(&shop.compare_versions(0..10, 10..30)), "1.00 in 1.0 → 4.03 in 3.5: +302.5 %");
+    assert_eq!(totals(&shop.compare_versions(0..10, 10..30)), "1.00 in 1.0 → 3.45 in 3.0: +245.0 %");
 }
 
 #[test]
