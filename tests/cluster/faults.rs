@@ -75,7 +75,7 @@ fn every_profile_counts_once_during_upgrades_and_faults() {
     let Some(store) = S3::start() else { return };
     let mut cluster =
         Cluster::start(&store, |name, role, flags, others| Member::start_as(other.clone(), name, role, flags, others));
-    cluster.fix_answers();
+    cluster.fix_answers(kinds::equal_in_releases);
     for (what, program) in [("an upgrade", binary()), ("a downgrade", other)] {
         cluster.restart_each(what, |server| {
             server.stop();
@@ -102,14 +102,14 @@ impl Cluster {
     }
 
     /// Stores a history, and notes the answer to a request of each kind.
-    fn fix_answers(&mut self) {
+    fn fix_answers(&mut self, kinds_of: fn(&Past) -> Vec<Kind>) {
         let past = Past::start();
         let distributor = &self.clients("distributor")[0];
         let frontend = &self.clients("query-frontend")[0];
         kinds::push_older(&past, distributor);
         kinds::push_newer(&past, distributor);
         let answered = |kind: Kind| (kind.clone(), until(kind.name, || kind.ask(frontend)));
-        self.fixed = kinds::all(&past).into_iter().map(answered).collect();
+        self.fixed = kinds_of(&past).into_iter().map(answered).collect();
     }
 
     /// Repeats the fixed requests until `stop` is set. They may fail or be partial, but not differ.
@@ -119,7 +119,7 @@ impl Cluster {
         thread::spawn(move || {
             for (kind, expected) in fixed.iter().cycle().take_while(|_| !stop.load(Ordering::Relaxed)) {
                 for answer in clients.iter().filter_map(|client| kind.ask(client).ok()) {
-                    assert_eq!(answer, *expected, "{}", kind.name);
+                    assert_eq!(kind.without_added_fields(answer, expected), *expected, "{}", kind.name);
                 }
             }
         })
@@ -154,7 +154,8 @@ impl Cluster {
         for client in self.clients("query-frontend") {
             until(&format!("a complete response after {what}"), || self.load.check(&client));
             for (kind, expected) in self.fixed.iter() {
-                assert_eq!(until(kind.name, || kind.ask(&client)), *expected, "{} after {what}", kind.name);
+                let answer = kind.without_added_fields(until(kind.name, || kind.ask(&client)), expected);
+                assert_eq!(answer, *expected, "{} after {what}", kind.name);
             }
         }
     }

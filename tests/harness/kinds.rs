@@ -11,6 +11,8 @@ use crate::Client;
 use crate::client::CPU;
 use crate::history::{CAUSE, END, Past, SLOWER, USUAL};
 
+const COMPARISON_OF_RELEASES: &str = "comparison without added fields";
+const FINDINGS_WITHOUT_SIZES: &str = "regressions without their sizes";
 /// The first minute with profiles, and the minute at which `app` gets slower.
 const START: i64 = 140;
 const DEPLOY: i64 = 200;
@@ -89,6 +91,19 @@ pub fn all(past: &Past) -> Vec<Kind> {
     ]
 }
 
+/// Like [`all`], without the measured size of a finding, which 0.7 takes from fewer minutes. Verdicts may gain fields.
+pub fn equal_in_releases(past: &Past) -> Vec<Kind> {
+    let mut kinds = all(past);
+    for kind in &mut kinds {
+        kind.name = match kind.name {
+            "comparison" => COMPARISON_OF_RELEASES,
+            "regressions" => FINDINGS_WITHOUT_SIZES,
+            other => other,
+        };
+    }
+    kinds
+}
+
 /// Requests that released versions answer by other rules.
 pub fn costs(past: &Past) -> Vec<Kind> {
     let range = format!("from={}&until={}", past.time_ms(START), past.time_ms(END));
@@ -104,6 +119,14 @@ pub fn answers(kinds: &[Kind], client: &Client) -> Result<BTreeMap<&'static str,
 }
 
 impl Kind {
+    /// Removes the fields that a later release has added to a verdict. Other answers stay as they are.
+    pub fn without_added_fields(&self, mut answer: Value, earlier: &Value) -> Value {
+        if [COMPARISON_OF_RELEASES, FINDINGS_WITHOUT_SIZES].contains(&self.name) {
+            keep_fields_of(earlier, &mut answer);
+        }
+        answer
+    }
+
     /// Returns the answer without what depends on the order of reads. Fails if it is refused or partial.
     pub fn ask(&self, client: &Client) -> Result<Value, String> {
         let response = match &self.body {
@@ -131,11 +154,34 @@ impl Kind {
                 let values = batches.flat_map(|batch| batch["value"].as_primitive::<Int64Type>().values().to_vec());
                 json!(values.fold([0, 0], |[rows, sum], value| [rows + 1, sum + value]))
             }
+            FINDINGS_WITHOUT_SIZES => without_sizes(serde_json::from_str(&text).expect("JSON")),
             _ => serde_json::from_str(&text).expect("JSON"),
         };
         round(&mut answer);
         if answer["partial"] == true { Err(format!("{answer}")) } else { Ok(answer) }
     }
+}
+
+fn keep_fields_of(earlier: &Value, value: &mut Value) {
+    match (earlier, value) {
+        (Value::Object(known), Value::Object(fields)) => {
+            fields.retain(|name, _| known.contains_key(name));
+            fields.iter_mut().for_each(|(name, field)| keep_fields_of(&known[name], field));
+        }
+        (Value::Array(known), Value::Array(values)) => {
+            known.iter().zip(values).for_each(|(earlier, value)| keep_fields_of(earlier, value));
+        }
+        _ => {}
+    }
+}
+
+fn without_sizes(mut answer: Value) -> Value {
+    for finding in answer["regressions"].as_array_mut().expect("a list of findings") {
+        for field in ["headline", "measured", "parts", "size", "summary"] {
+            finding[field] = Value::Null;
+        }
+    }
+    answer
 }
 
 /// The last digits of a sum of fractions depend on its order.
