@@ -20,6 +20,7 @@ const FORBIDDEN: &[(&str, &str)] = &[
     ("compare detect report", "verdict"),
     ("verdict", "contract"),
     ("analysis contract ingest", "objstore rpc"),
+    ("index summary", "head scan"),
     ("server", "compaction head scan wal"),
     ("distributor", "analysis compaction head scan wal"),
     ("query-frontend", "engine head scan wal"),
@@ -31,8 +32,8 @@ const FORBIDDEN: &[(&str, &str)] = &[
 
 /// Crates, and those that they may reach only through others.
 const ONLY_INDIRECT: &[(&str, &str)] = &[
-    ("distributor", "block index objstore"),
-    ("query-frontend", "block"),
+    ("distributor", "block index objstore summary"),
+    ("query-frontend", "block summary"),
     ("ingester", "compaction"),
     ("querier", "formats"),
     ("store-gateway", "index"),

@@ -1,10 +1,10 @@
 //! Takes marks of retention back while their blocks still exist, after a wrong setting or a wrong clock.
 
 use flamestore_admin::deletion_clock::MAX_STEP;
-use flamestore_block::summary::{ListedSummary, Period};
 use flamestore_compaction::RetentionRules;
 use flamestore_index::{Dead, Index, Snapshot, View, Why};
 use flamestore_model::{Fault, TenantId, TimeRange};
+use flamestore_summary::{ListedSummary, Period};
 
 use crate::run::Compactor;
 

@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use flamestore_admin::Admin;
 use flamestore_block::Ulid;
-use flamestore_block::summary::{Period, SummaryInfo};
 use flamestore_clock::Clock;
 use flamestore_index::store::KEEP_SNAPSHOTS_FOR;
 use flamestore_index::{Index, Loss, Snapshot, View, Why};
@@ -15,6 +14,7 @@ use flamestore_model::{Fault, HoleCause, TenantId, TimeRange};
 use flamestore_objstore::Bucket;
 use flamestore_scan::ReadContext;
 use flamestore_server::DamageMetrics;
+use flamestore_summary::{Period, SummaryInfo};
 use flamestore_tasks::{Pacing, Periodic};
 use flamestore_telemetry::{Metrics, Traces};
 use tokio::sync::Mutex;

@@ -7,12 +7,13 @@ mod recent;
 use std::collections::BTreeSet;
 
 use flamestore_block::Ulid;
-use flamestore_block::summary::{Failure, ListedSummary, Period, SUMMARY_VERSION, SummaryInfo, summary_folder};
 use flamestore_block::ulid::block_id;
 use flamestore_index::{Index, Snapshot, View};
 use flamestore_model::selector::visible_series;
 use flamestore_model::{Fault, Hole, HoleCause, Kind, Selector, TenantId, TimeRange};
-use flamestore_scan::{ServiceOutcomes, SummaryJob};
+use flamestore_summary::{
+    Failure, ListedSummary, Period, SUMMARY_VERSION, ServiceOutcomes, SummaryInfo, SummaryJob, summary_folder,
+};
 
 use crate::run::Compactor;
 pub(crate) use due::Ages;

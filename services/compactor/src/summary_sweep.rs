@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 
 use flamestore_block::Ulid;
 use flamestore_block::meta::META_FILE;
-use flamestore_block::summary::{ListedSummary, Period, SummaryInfo, SummaryMeta, summary_folder};
 use flamestore_contract::DeletedPart;
 use flamestore_index::{Deletion, Index, Snapshot, View};
 use flamestore_model::{Fault, Hole, HoleCause, TenantId, TimeRange};
+use flamestore_summary::{ListedSummary, Period, SummaryInfo, SummaryMeta, summary_folder};
 
 use crate::run::Compactor;
 use crate::summaries::Ages;

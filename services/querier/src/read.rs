@@ -216,7 +216,7 @@ impl Reader for ClusterReader {
             if search.with_recent {
                 listed.extend(snapshot.recent_summaries_in(search.range));
             }
-            match self.shared.reads.summaries(tenant, listed, &unlisted, search.select).await {
+            match self.shared.reads.summaries(tenant).find(listed, &unlisted, search.select).await {
                 Err(fault) if fault.id == FaultId::IndexMoved => {}
                 Ok(found) if found.is_partial() && self.shared.has_former_writer(tenant, &snapshot).await => {}
                 found => {

@@ -5,8 +5,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use flamestore_block::read::SummaryReader;
-use flamestore_block::summary::SummaryInfo;
 use flamestore_block::{Block, BlockCache, Meta, Ulid};
 use flamestore_clock::{Clock, Rng};
 use flamestore_compaction::RetentionRules;
@@ -14,6 +12,7 @@ use flamestore_index::{Index, LocalStore, Snapshot, View};
 use flamestore_limits::{Limits, Overrides};
 use flamestore_model::{Fault, TenantId};
 use flamestore_objstore::Bucket;
+use flamestore_summary::{SummaryInfo, SummaryReader};
 use futures::{StreamExt, TryStreamExt};
 use parking_lot::Mutex;
 

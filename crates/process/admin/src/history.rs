@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use flamestore_block::summary::{ListedSummary, Period};
 use flamestore_contract::DeletedPart;
 use flamestore_index::{DeletedHistory, Snapshot};
 use flamestore_model::{Fault, Selector, TenantId, TimeRange};
+use flamestore_summary::{ListedSummary, Period};
 use futures::{StreamExt, TryStreamExt};
 
 use crate::admin::Admin;

@@ -3,17 +3,8 @@
 //! The encodings were chosen by measurements with profiles of five Go services (44,000 profiles, 6.0 million samples);
 //! see `docs/reference/block-format.md`. Readers must not rely on them, because each file describes its own encodings.
 
-mod summary;
-
-use parquet::schema::parser::parse_message_type;
-use parquet::schema::types::TypePtr;
-
-use flamestore_flamegraph::summary::SectionScope;
+use flamestore_model::TimeRange;
 use flamestore_model::time::HOUR_NANOS;
-use flamestore_model::{Fault, TimeRange};
-
-use crate::refusal::unwritable;
-pub(crate) use summary::{LEVELS, PROFILES, SummaryTable};
 
 /// The newest version. Readers accept all versions up to it. A block has the oldest version that can express it.
 pub const VERSION: u32 = 2;
@@ -66,8 +57,6 @@ pub(crate) enum Table {
     SpanFilters,
     /// Optional. The largest spans of each hour of a series. Its rows do not belong to datasets either.
     RollUpSpans,
-    /// Not in blocks.
-    Summary(SectionScope, SummaryTable),
 }
 
 /// The length of the buckets of a roll-up.
@@ -102,7 +91,7 @@ impl Resolution {
 
 /// The encoding of the values of a column before zstd compression.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Encode {
+pub enum Encode {
     /// For repeated values, such as names and constants.
     Dictionary,
     /// For values that zstd compresses best without an encoding.
@@ -115,9 +104,9 @@ pub(crate) enum Encode {
 
 /// One leaf column.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Column {
+pub struct Column {
     /// Dotted path in the schema.
-    pub(crate) path: &'static str,
+    pub path: &'static str,
     pub(crate) encode: Encode,
     /// zstd level in short-lived blocks.
     level: i32,
@@ -175,20 +164,25 @@ impl Column {
         Column { small_page_rows, ..self }
     }
 
-    const fn with_pages(self, page_rows: usize) -> Self {
+    pub const fn with_pages(self, page_rows: usize) -> Self {
         Column { page_rows, small_page_rows: page_rows, ..self }
+    }
+
+    /// For a column that is never searched.
+    pub const fn without_statistics(self) -> Self {
+        Column { statistics: false, ..self }
     }
 }
 
 /// Compared to level 3, files are one twelfth smaller and need 50 % more CPU; see docs/reference/block-format.md.
 const DENSE_LEVEL: i32 = 9;
 
-const fn column(path: &'static str, encode: Encode) -> Column {
+pub const fn column(path: &'static str, encode: Encode) -> Column {
     Column { path, encode, level: 3, dense_level: 3, page_rows: 16 << 10, small_page_rows: 16 << 10, statistics: true }
 }
 
 /// A column with many rows that is never searched.
-const fn bulk(path: &'static str, encode: Encode, level: i32) -> Column {
+pub const fn bulk(path: &'static str, encode: Encode, level: i32) -> Column {
     Column { level, dense_level: DENSE_LEVEL, statistics: false, ..column(path, encode).with_pages(64 << 10) }
 }
 
@@ -198,7 +192,7 @@ const fn ids(path: &'static str, level: i32) -> Column {
 }
 
 /// A column with many rows of which queries read only some.
-const fn sums(path: &'static str, encode: Encode, level: i32) -> Column {
+pub const fn sums(path: &'static str, encode: Encode, level: i32) -> Column {
     bulk(path, encode, level).with_pages(16 << 10)
 }
 
@@ -241,12 +235,6 @@ impl Optional {
 }
 
 impl Table {
-    pub(crate) const TREE: Table = Table::Summary(SectionScope::Service, SummaryTable::Tree);
-    pub(crate) const TREE_NAMES: Table = Table::Summary(SectionScope::Service, SummaryTable::TreeNames);
-    pub(crate) const FUNCTION_HOURS: Table = Table::Summary(SectionScope::Service, SummaryTable::FunctionHours);
-    /// It has the rows of both scopes.
-    pub(crate) const MINUTES: Table = Table::Summary(SectionScope::Service, SummaryTable::Minutes);
-
     pub(crate) const fn is_tree(self) -> bool {
         matches!(self, Table::RollUp(Resolution::Tree) | Table::RollUpSamples(Resolution::Tree))
     }
@@ -279,7 +267,6 @@ impl Table {
             Table::Functions => "functions",
             Table::SpanFilters => "span_filters",
             Table::RollUpSpans => "rollup_spans",
-            Table::Summary(..) => "summary",
             Table::RollUp(Resolution::Tree) => "rollup_tree",
             Table::RollUp(Resolution::Block) => "rollup_block",
             Table::RollUp(Resolution::Hour) => "rollup_1h",
@@ -302,7 +289,6 @@ impl Table {
             Table::Functions => "functions.parquet",
             Table::SpanFilters => "span_filters.parquet",
             Table::RollUpSpans => "rollup_spans.parquet",
-            Table::Summary(scope, table) => table.file(scope),
             Table::RollUp(Resolution::Tree) => "rollup_tree.parquet",
             Table::RollUp(Resolution::Block) => "rollup_block.parquet",
             Table::RollUp(Resolution::Hour) => "rollup_1h.parquet",
@@ -332,7 +318,6 @@ impl Table {
                     column("omitted_spans", Plain),
                 ];
             }
-            Table::Summary(_, table) => table.columns(),
             Table::Series => vec![
                 column("profile_type", Dictionary),
                 column("series_id", Delta),
@@ -429,7 +414,7 @@ impl Table {
     }
 
     /// The schema, in the text form of the Parquet format.
-    pub(crate) fn schema(self, optional: Optional) -> Result<TypePtr, Fault> {
+    pub(crate) fn schema(self, optional: Optional) -> String {
         let service = match self {
             Table::SpanFilters | Table::RollUpSpans => "",
             _ => "required binary service_name (STRING);",
@@ -447,7 +432,6 @@ impl Table {
                  required int64 value;
                  required int64 omitted_spans (INTEGER(64,false));"
             }
-            Table::Summary(_, table) => &table.schema(),
             Table::Series => &format!(
                 "required binary profile_type (STRING);
                  required int32 series_id (INTEGER(32,false));
@@ -557,8 +541,7 @@ impl Table {
             }
             false => "",
         };
-        let text = format!("message {} {{ {service} {own} {span} {trace} {annotations} {hours} }}", self.name());
-        parse_message_type(&text).map(TypePtr::from).map_err(unwritable(self.file()))
+        format!("message {} {{ {service} {own} {span} {trace} {annotations} {hours} }}", self.name())
     }
 
     /// The columns that rows are sorted by, as indexes of [`Table::columns`].
@@ -570,8 +553,6 @@ impl Table {
             Table::Samples => &[0, 1, 2],
             Table::Locations => &[0, 1, 2],
             Table::SpanFilters | Table::RollUpSpans => &[0],
-            Table::Summary(_, SummaryTable::Minutes) => &[1],
-            Table::Summary(..) => &[1, 0],
             // Not sorted by profile type and series, because the totals of all series follow those of single ones.
             Table::RollUp(_) => &[0, 3],
             Table::RollUpSamples(_) => &[0, 1, 2],

@@ -12,7 +12,7 @@ mod span_list;
 
 pub mod meta;
 pub mod read;
-pub mod summary;
+pub mod tables;
 pub mod ulid;
 pub mod upload;
 pub mod write;

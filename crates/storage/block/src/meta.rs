@@ -188,7 +188,7 @@ impl DatasetRows {
             Table::FnTree => self.fn_tree,
             Table::Locations => self.locations,
             Table::Functions => self.functions,
-            Table::SpanFilters | Table::RollUpSpans | Table::Summary(..) => Rows::default(),
+            Table::SpanFilters | Table::RollUpSpans => Rows::default(),
             Table::RollUp(Resolution::Tree) => self.rollup_tree,
             Table::RollUp(Resolution::Block) => self.rollup_block,
             Table::RollUp(Resolution::Hour) => self.rollup_1h,
@@ -371,8 +371,12 @@ impl Meta {
     }
 
     pub(crate) fn file(&self, table: Table) -> Result<&FileMeta, Fault> {
-        let found = self.files.iter().find(|f| f.path == table.file());
-        found.ok_or_else(|| corrupt(&self.key(META_FILE), format_args!("it does not list {}", table.file())))
+        self.file_named(table.file())
+    }
+
+    pub(crate) fn file_named(&self, name: &str) -> Result<&FileMeta, Fault> {
+        let found = self.files.iter().find(|f| f.path == name);
+        found.ok_or_else(|| corrupt(&self.key(META_FILE), format_args!("it does not list {name}")))
     }
 }
 

@@ -7,10 +7,11 @@ mod ahead;
 mod annotations;
 mod batches;
 mod cache;
-mod columns;
+pub(crate) mod columns;
 mod cost;
 mod details;
 mod file;
+pub(crate) mod folder;
 mod footer;
 mod hidden;
 mod ids;
@@ -21,7 +22,7 @@ mod naming;
 mod object;
 mod pages;
 mod pick;
-mod pieces;
+pub(crate) mod pieces;
 mod points;
 mod rolled_spans;
 mod rollup;
@@ -34,13 +35,12 @@ mod shared_pieces;
 pub mod source;
 mod span_filters;
 mod spans;
-mod summary;
 mod sums;
-mod symbols;
-mod texts;
+pub(crate) mod symbols;
+pub(crate) mod texts;
 mod verify;
 
-use std::ops::Range;
+use std::ops::{Range, RangeInclusive};
 use std::sync::Arc;
 
 use flamestore_flamegraph::{ProfileMerge, TreeMerger};
@@ -62,9 +62,6 @@ pub use naming::{NameSources, Naming};
 pub use rows::{FetchedRows, MAX_FETCHED_ROWS, ProfileIds};
 pub use runs::{RunStart, SeriesRun};
 pub use sampled::SampleRead;
-pub use summary::{
-    EncodedAmounts, EncodedCode, EncodedHours, EncodedLoads, EncodedTotals, EncodedTrees, SummaryReader,
-};
 pub use verify::{BlockDamage, CHUNK_BYTES, MAX_PARALLEL_CHUNKS};
 
 use crate::meta::{DatasetMeta, Meta};
@@ -100,6 +97,17 @@ pub struct Block {
     datasets: Range<usize>,
     /// `None` if native code is shown as addresses.
     naming: Option<Arc<dyn Naming>>,
+}
+
+/// Returns the blocks that have services in a range of names, without their other services.
+pub fn restricted_to_services(blocks: &[Arc<Block>], services: &RangeInclusive<Arc<str>>) -> Vec<Arc<Block>> {
+    let of_block = |block: &Arc<Block>| {
+        let datasets = &block.meta().datasets;
+        let first = datasets.partition_point(|dataset| *dataset.service_name < **services.start());
+        let end = datasets.partition_point(|dataset| *dataset.service_name <= **services.end());
+        (first < end).then(|| Arc::new(block.restricted_to(std::slice::from_ref(&(first..end)))))
+    };
+    blocks.iter().filter_map(of_block).collect()
 }
 
 impl Block {

@@ -6,7 +6,7 @@ use flamestore_model::Fault;
 use parquet::errors::ParquetError;
 
 /// The error for an object whose content is damaged.
-pub(crate) fn corrupt(object: &str, what: impl std::fmt::Display) -> Fault {
+pub fn corrupt(object: &str, what: impl std::fmt::Display) -> Fault {
     Fault::corrupt(format!("block file {object} is damaged: {what}"))
 }
 

@@ -80,7 +80,7 @@ pub async fn committed(bucket: &Bucket, meta_key: &str) -> Result<Option<Meta>, 
 }
 
 /// Uploads a file. The result tells whether it existed before.
-pub(crate) async fn put_file(bucket: &Bucket, key: String, content: FileContent) -> Result<Put, Fault> {
+pub async fn put_file(bucket: &Bucket, key: String, content: FileContent) -> Result<Put, Fault> {
     match &content {
         FileContent::Held(bytes) => {
             let put = bucket.put_create(&key, bytes.clone()).await?;

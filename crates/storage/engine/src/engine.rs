@@ -339,7 +339,7 @@ impl Reader for Engine {
         let new = snapshot.blocks.iter().filter(|it| it.meta().level == 0 && !index.flushes.contains(&it.meta().ulid));
         let blocks = Arc::new(new.cloned().collect());
         let unlisted = store.reads.reader(ReadSnapshot { blocks, ..snapshot });
-        let mut found = store.reads.summaries(tenant, listed, &unlisted, search.select).await?;
+        let mut found = store.reads.summaries(tenant).find(listed, &unlisted, search.select).await?;
         found.completeness.merge(&Loss::missing_in(&index.losses, [search.range]));
         Ok(found)
     }

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::time::Duration;
 
-use flamestore_block::summary::ListedSummary;
 use flamestore_block::ulid::block_id;
 use flamestore_block::{Block, Meta, Origin, Ulid};
 use flamestore_clock::Clock;
@@ -15,6 +14,7 @@ use flamestore_memory::Budget;
 use flamestore_model::{Completeness, Fault, Hole, TenantId, TimeRange};
 use flamestore_objstore::Bucket;
 use flamestore_scan::{ReadContext, ReadSnapshot};
+use flamestore_summary::ListedSummary;
 use flamestore_wal::Wal;
 use futures::TryStreamExt;
 use parking_lot::{Mutex, RwLock};

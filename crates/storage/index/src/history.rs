@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use flamestore_block::Meta;
-use flamestore_block::summary::{Period, SummaryInfo};
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Hole, HoleCause, Selector, TimeRange};
+use flamestore_summary::{Period, SummaryInfo};
 
 use crate::snapshot::Snapshot;
 

@@ -4,9 +4,9 @@
 
 use std::collections::HashSet;
 
-use flamestore_block::summary::SummaryInfo;
 use flamestore_block::{Meta, Origin, Ulid};
 use flamestore_model::{Fault, Hole, TimeRange};
+use flamestore_summary::SummaryInfo;
 use serde::{Deserialize, Serialize};
 
 use crate::brief::Brief;

@@ -1,8 +1,8 @@
 //! The summaries of a tenant, and the changes of blocks that they do not have.
 
 use flamestore_block::Meta;
-use flamestore_block::summary::{ListedSummary, Period, SummaryInfo, SummaryMeta};
 use flamestore_model::{HoleCause, TimeRange};
+use flamestore_summary::{ListedSummary, Period, SummaryInfo, SummaryMeta};
 
 use crate::deletion::Deletion;
 use crate::snapshot::Snapshot;

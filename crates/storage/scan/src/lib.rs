@@ -10,8 +10,9 @@ mod observe;
 mod read_context;
 mod results;
 mod select;
+mod sizes;
 mod snapshot;
-mod summary;
+mod summaries;
 mod unreadable;
 
 pub use config::ReadConfig;
@@ -19,5 +20,4 @@ pub use naming::SharedHead;
 pub use observe::ReadObserver;
 pub use read_context::ReadContext;
 pub use snapshot::{Heads, ReadSnapshot};
-pub use summary::{ServiceOutcomes, SummaryJob};
 pub use unreadable::UnreadableBlocks;

@@ -101,6 +101,11 @@ impl ReadContext {
         })
     }
 
+    /// Returns a reader of some heads and blocks.
+    pub fn reader(&self, snapshot: ReadSnapshot) -> impl Reader + '_ {
+        SnapshotReader(self, snapshot)
+    }
+
     /// Size of the cache of partial results.
     pub fn result_cache_bytes(&self) -> u64 {
         self.results.bytes()

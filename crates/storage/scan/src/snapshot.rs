@@ -1,7 +1,6 @@
 //! The heads and blocks that one query reads.
 
 use std::collections::BTreeMap;
-use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use flamestore_block::Block;
@@ -41,17 +40,6 @@ pub(crate) fn selected_datasets<'a>(
         };
         block.meta().datasets.iter().enumerate().filter(is_selected).map(|(_, dataset)| dataset)
     })
-}
-
-/// Returns the blocks that have services in a range of names, without their other services.
-pub(crate) fn restricted(blocks: &[Arc<Block>], services: &RangeInclusive<Arc<str>>) -> Vec<Arc<Block>> {
-    let of_block = |block: &Arc<Block>| {
-        let datasets = &block.meta().datasets;
-        let first = datasets.partition_point(|dataset| *dataset.service_name < **services.start());
-        let end = datasets.partition_point(|dataset| *dataset.service_name <= **services.end());
-        (first < end).then(|| Arc::new(block.restricted_to(std::slice::from_ref(&(first..end)))))
-    };
-    blocks.iter().filter_map(of_block).collect()
 }
 
 /// The heads of all services of a tenant.

@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, HashSet};
 
-use flamestore_block::summary::{Failure, ListedSummary, Period, SUMMARY_VERSION, summary_range};
 use flamestore_index::{Snapshot, hours_of};
 use flamestore_model::{TenantId, TimeRange};
+use flamestore_summary::{Failure, ListedSummary, Period, SUMMARY_VERSION, summary_range};
 
 use crate::run::Compactor;
 

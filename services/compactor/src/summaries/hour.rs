@@ -3,11 +3,10 @@
 use std::sync::Arc;
 
 use flamestore_block::meta::META_FILE;
-use flamestore_block::summary::{Failure, ListedSummary, Period, SummaryInfo, summary_folder};
 use flamestore_block::{Block, Meta};
 use flamestore_index::{Snapshot, hidden};
 use flamestore_model::{Fault, Hole, HoleCause, TenantId, TimeRange};
-use flamestore_scan::{ServiceOutcomes, SummaryJob};
+use flamestore_summary::{Failure, ListedSummary, Period, ServiceOutcomes, SummaryInfo, SummaryJob, summary_folder};
 use futures::StreamExt;
 
 use super::{Ages, new_info};

@@ -5,12 +5,11 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use flamestore_block::Meta;
-use flamestore_block::summary::{ListedSummary, Period, SummaryInfo};
 use flamestore_block::ulid::block_id;
 use flamestore_flamegraph::summary::FEW_SERVICES;
 use flamestore_index::{Index, Snapshot, View};
 use flamestore_model::{Fault, TenantId, TimeRange};
-use flamestore_scan::SummaryJob;
+use flamestore_summary::{ListedSummary, Period, SummaryInfo, SummaryJob};
 use flamestore_tasks::Periodic;
 
 use super::{Update, new_info};

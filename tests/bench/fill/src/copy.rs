@@ -4,10 +4,10 @@ use std::fs;
 use std::path::Path;
 
 use flamestore_block::meta::{FileMeta, META_FILE};
-use flamestore_block::summary::{Period, SummaryInfo};
 use flamestore_block::ulid::block_id;
 use flamestore_block::{Meta, Origin, Ulid};
 use flamestore_objstore::sealed;
+use flamestore_summary::{Period, SummaryInfo};
 use serde::{Deserialize, Serialize};
 
 use crate::rewrite::rewritten;

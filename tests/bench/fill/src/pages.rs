@@ -5,7 +5,7 @@ use std::fs::File;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use flamestore_block::summary::Period;
+use flamestore_summary::Period;
 use parquet::basic::{Compression, Encoding, LogicalType, PageType};
 use parquet::column::page::{CompressedPage, Page, PageWriter};
 use parquet::column::writer::ColumnCloseResult;

@@ -4,12 +4,11 @@ use std::collections::BTreeMap;
 use std::fs;
 
 use flamestore_block::BlockCache;
-use flamestore_block::read::SummaryReader;
-use flamestore_block::summary::{Period, SUMMARY_VERSION, SectionInput, SummaryInfo, SummaryWriter};
 use flamestore_flamegraph::summary::{CodeRow, CodeTable, CodeValues, Section, SectionScope, is_cpu_time};
 use flamestore_memory::Scratch;
 use flamestore_model::{Fault, ProfileType, TenantId};
 use flamestore_objstore::Bucket;
+use flamestore_summary::{Period, SUMMARY_VERSION, SectionInput, SummaryInfo, SummaryReader, SummaryWriter};
 
 use crate::rename::Renames;
 use crate::{Change, Result, Tenant};

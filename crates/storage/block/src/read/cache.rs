@@ -1,5 +1,6 @@
 //! The in-memory cache of all open blocks, with one size limit.
 
+use std::any::Any;
 use std::fmt;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
@@ -7,7 +8,6 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use flamestore_flamegraph::NamesWithOrigins;
-use flamestore_flamegraph::summary::{Section, SectionScope};
 use flamestore_memory::{Budget, CacheMemory, Release};
 use flamestore_model::{Fault, TenantId};
 use flamestore_objstore::{Account, DiskCache};
@@ -16,9 +16,10 @@ use flamestore_stacks::native::UsedTables;
 use quick_cache::sync::{Cache, DefaultLifecycle, GuardResult, PlaceholderGuard};
 use quick_cache::{DefaultHashBuilder, Weighter};
 
-use crate::layout::{Resolution, Table};
+use crate::layout::Resolution;
 use crate::meta::Meta;
 use crate::read::file::OpenFile;
+use crate::read::folder::DecodedKey;
 use crate::read::footer::PageIndex;
 use crate::read::naming::NameSources;
 use crate::read::rollup::Buckets;
@@ -49,15 +50,13 @@ pub(crate) struct Key {
 /// The kind of a cache entry. Datasets are identified by their index in the meta.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) enum CachedItem {
-    /// The `meta.json` of a block or a summary.
+    /// The `meta.json` of a block or of another folder of tables.
     Meta,
-    /// The sections of a summary: all, or those for the profile type with this hash.
-    Sections(SectionScope, Option<u64>),
-    /// The sections of all services, with empty labels.
-    SectionsWithoutLabels,
-    Footer(Table),
+    Decoded(DecodedKey),
+    /// The footer of the file with this name.
+    Footer(&'static str),
     /// The page index of a row group of a large file.
-    Pages(Table, u32),
+    Pages(&'static str, u32),
     /// The stored bytes of `profiles.parquet` that one checksum covers.
     ProfilesPiece(u64),
     Series(u32),
@@ -72,7 +71,7 @@ pub(crate) enum CachedItem {
 #[derive(Clone)]
 pub(crate) enum Entry {
     Meta(Arc<Meta>),
-    Sections(Arc<[Section]>),
+    Decoded { value: Arc<dyn Any + Send + Sync>, bytes: usize },
     Footer(Arc<OpenFile>),
     Pages(Arc<PageIndex>),
     Piece(bytes::Bytes),
@@ -118,7 +117,7 @@ impl Weighter<Key, Entry> for Bytes {
     fn weight(&self, _: &Key, entry: &Entry) -> u64 {
         let content = match entry {
             Entry::Meta(meta) => meta.memory_bytes(),
-            Entry::Sections(sections) => sections.iter().map(Section::bytes).sum(),
+            Entry::Decoded { bytes, .. } => *bytes,
             Entry::Footer(f) => f.bytes(),
             Entry::Pages(p) => p.bytes(),
             Entry::Piece(piece) => piece.len(),

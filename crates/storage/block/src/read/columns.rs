@@ -28,7 +28,7 @@ use crate::refusal::{corrupt, unreadable};
 pub(crate) type PageIndexes = BTreeMap<usize, Arc<PageIndex>>;
 
 /// Encoded parts of columns. They can be sent to another thread.
-pub(crate) struct Columns {
+pub struct Columns {
     footer: Arc<Footer>,
     indexes: PageIndexes,
     source: BlockSource,
@@ -50,7 +50,7 @@ impl Columns {
     }
 
     /// Verifies the checksums. This takes CPU time, so it must not run on async worker threads.
-    pub(crate) fn check(self) -> Result<Checked, Fault> {
+    pub fn check(self) -> Result<Checked, Fault> {
         let sparse = match self.source {
             BlockSource::Fetched(fetched) => Arc::new(fetched.check()?),
             BlockSource::Checked(sparse) => sparse,
@@ -66,7 +66,7 @@ impl Columns {
 }
 
 /// Parts of columns whose checksums were verified.
-pub(crate) struct Checked {
+pub struct Checked {
     footer: Arc<Footer>,
     indexes: PageIndexes,
     bytes: At,
@@ -91,10 +91,10 @@ pub(crate) struct ColumnPages {
 }
 
 /// Decoded values of some rows. The levels are empty if the column is required or not repeated.
-pub(crate) struct Decoded<V> {
-    pub(crate) values: Vec<V>,
-    pub(crate) definition_levels: Vec<i16>,
-    pub(crate) repetition_levels: Vec<i16>,
+pub struct Decoded<V> {
+    pub values: Vec<V>,
+    pub definition_levels: Vec<i16>,
+    pub repetition_levels: Vec<i16>,
 }
 
 impl<V: Clone> Decoded<V> {
@@ -134,14 +134,14 @@ impl Checked {
         self.cursors.lock().clear();
     }
 
-    pub(crate) fn name(&self) -> &str {
+    pub fn name(&self) -> &str {
         match &self.bytes {
             At::Some(sparse) => &sparse.key,
             At::Whole(local) => &local.key,
         }
     }
 
-    pub(crate) fn has(&self, path: &str) -> bool {
+    pub fn has(&self, path: &str) -> bool {
         self.footer.column(path).is_some()
     }
 
@@ -154,23 +154,23 @@ impl Checked {
         self.footer.bytes() + self.indexes.values().map(|index| index.bytes()).sum::<usize>()
     }
 
-    pub(crate) fn u32s(&self, path: &str, rows: &[Range<u64>]) -> Result<Vec<i32>, Fault> {
+    pub fn u32s(&self, path: &str, rows: &[Range<u64>]) -> Result<Vec<i32>, Fault> {
         self.required::<Int32Type>(path, rows)
     }
 
-    pub(crate) fn i64s(&self, path: &str, rows: &[Range<u64>]) -> Result<Vec<i64>, Fault> {
+    pub fn i64s(&self, path: &str, rows: &[Range<u64>]) -> Result<Vec<i64>, Fault> {
         self.required::<Int64Type>(path, rows)
     }
 
-    pub(crate) fn f64s(&self, path: &str, rows: &[Range<u64>]) -> Result<Vec<f64>, Fault> {
+    pub fn f64s(&self, path: &str, rows: &[Range<u64>]) -> Result<Vec<f64>, Fault> {
         self.required::<DoubleType>(path, rows)
     }
 
-    pub(crate) fn required_texts(&self, path: &str, rows: &[Range<u64>]) -> Result<Vec<ByteArray>, Fault> {
+    pub fn required_texts(&self, path: &str, rows: &[Range<u64>]) -> Result<Vec<ByteArray>, Fault> {
         self.required::<ByteArrayType>(path, rows)
     }
 
-    pub(crate) fn bools(&self, path: &str, rows: &[Range<u64>]) -> Result<Vec<bool>, Fault> {
+    pub fn bools(&self, path: &str, rows: &[Range<u64>]) -> Result<Vec<bool>, Fault> {
         self.required::<BoolType>(path, rows)
     }
 
@@ -182,15 +182,15 @@ impl Checked {
         Ok(self.decode::<Int64Type>(path, rows)?.optional())
     }
 
-    pub(crate) fn u32_lists(&self, path: &str, rows: &[Range<u64>]) -> Result<Decoded<i32>, Fault> {
+    pub fn u32_lists(&self, path: &str, rows: &[Range<u64>]) -> Result<Decoded<i32>, Fault> {
         self.decode::<Int32Type>(path, rows)
     }
 
-    pub(crate) fn i64_lists(&self, path: &str, rows: &[Range<u64>]) -> Result<Decoded<i64>, Fault> {
+    pub fn i64_lists(&self, path: &str, rows: &[Range<u64>]) -> Result<Decoded<i64>, Fault> {
         self.decode::<Int64Type>(path, rows)
     }
 
-    pub(crate) fn f64_lists(&self, path: &str, rows: &[Range<u64>]) -> Result<Decoded<f64>, Fault> {
+    pub fn f64_lists(&self, path: &str, rows: &[Range<u64>]) -> Result<Decoded<f64>, Fault> {
         self.decode::<DoubleType>(path, rows)
     }
 
@@ -211,7 +211,7 @@ impl Checked {
     }
 
     /// Decodes a value as text.
-    pub(crate) fn text<'b>(&self, bytes: &'b ByteArray) -> Result<&'b str, Fault> {
+    pub fn text<'b>(&self, bytes: &'b ByteArray) -> Result<&'b str, Fault> {
         bytes.as_utf8().map_err(unreadable(self.name()))
     }
 

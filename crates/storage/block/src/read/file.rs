@@ -47,7 +47,7 @@ impl OpenFile {
 
 impl Block {
     pub(crate) async fn open_file(&self, table: Table) -> Result<Arc<OpenFile>, Fault> {
-        self.open_file_for(self.account(), table).await
+        self.open_named(self.account(), table.file()).await
     }
 
     /// The tables that a query probably needs to add up the samples of a dataset.
@@ -79,22 +79,26 @@ impl Block {
     pub(crate) async fn open_ahead(&self, mut tables: Vec<Table>) {
         tables.sort_unstable();
         tables.dedup();
-        drop(futures::future::join_all(tables.into_iter().map(|table| self.open_file_for(None, table))).await);
+        drop(futures::future::join_all(tables.into_iter().map(|table| self.open_named(None, table.file()))).await);
     }
 
-    async fn open_file_for(&self, account: Option<&Account>, table: Table) -> Result<Arc<OpenFile>, Fault> {
-        let key = Key { tenant: self.tenant.clone(), block: self.meta.ulid, item: CachedItem::Footer(table) };
-        let load = Box::pin(async { self.load_footer(table).await.map(|file| Entry::Footer(Arc::new(file))) });
+    pub(super) async fn open_named(
+        &self,
+        account: Option<&Account>,
+        name: &'static str,
+    ) -> Result<Arc<OpenFile>, Fault> {
+        let key = Key { tenant: self.tenant.clone(), block: self.meta.ulid, item: CachedItem::Footer(name) };
+        let load = Box::pin(async { self.load_footer(name).await.map(|file| Entry::Footer(Arc::new(file))) });
         match self.cache.get(account, key, load).await? {
             Entry::Footer(file) => Ok(file),
             _ => Err(Fault::internal("block cache: the entry of a footer has another type")),
         }
     }
 
-    async fn load_footer(&self, table: Table) -> Result<OpenFile, Fault> {
-        let file = self.meta.file(table)?;
+    async fn load_footer(&self, name: &str) -> Result<OpenFile, Fault> {
+        let file = self.meta.file_named(name)?;
         let key = self.key(&file.path);
-        let is_recent = table == Table::Profiles && self.meta.level <= 1;
+        let is_recent = name == Table::Profiles.file() && self.meta.level <= 1;
         let max_whole_bytes = if is_recent { WHOLE_RECENT_PROFILES_BYTES } else { WHOLE_FILE_BYTES };
         let is_small = file.size <= max_whole_bytes;
         let has_small_tail = file.tail_bytes <= WHOLE_TAIL_BYTES;
@@ -119,7 +123,12 @@ impl Block {
     }
 
     /// Returns the page indexes of the row groups that have some of the rows.
-    async fn page_indexes(&self, table: Table, open: &OpenFile, rows: &[Range<u64>]) -> Result<PageIndexes, Fault> {
+    async fn page_indexes(
+        &self,
+        name: &'static str,
+        open: &OpenFile,
+        rows: &[Range<u64>],
+    ) -> Result<PageIndexes, Fault> {
         let mut groups: Vec<usize> = rows.iter().flat_map(|rows| open.footer.by_group(rows)).map(|(g, _)| g).collect();
         groups.sort_unstable();
         groups.dedup();
@@ -127,7 +136,7 @@ impl Block {
             return Ok(groups.into_iter().map(|group| (group, open.indexes[group].clone())).collect());
         }
         let load = async |missing: Vec<usize>| {
-            let (file, footer) = (self.meta.file(table)?, open.footer.clone());
+            let (file, footer) = (self.meta.file_named(name)?, open.footer.clone());
             let ranges: Vec<_> = missing.iter().flat_map(|group| footer.index_ranges(*group)).collect();
             let fetched = self.fetch(self.key(&file.path), file, &ranges).await?;
             try_blocking(move || {
@@ -136,7 +145,7 @@ impl Block {
             })
             .await
         };
-        let item = |group: usize| CachedItem::Pages(table, group as u32);
+        let item = |group: usize| CachedItem::Pages(name, group as u32);
         let entries = self.cached(&groups, item, |missing| Box::pin(load(missing))).await?;
         let indexes = contents(entries, |entry| if let Entry::Pages(index) = entry { Some(index) } else { None })?;
         Ok(groups.into_iter().zip(indexes).collect())
@@ -144,13 +153,22 @@ impl Block {
 
     /// Fetches the pages with these rows and columns. Columns that the file does not have are skipped.
     pub(crate) async fn columns(&self, table: Table, paths: &[&str], rows: &[Range<u64>]) -> Result<Columns, Fault> {
-        let open = self.open_file(table).await?;
-        let (footer, file) = (open.footer.clone(), self.meta.file(table)?);
+        self.columns_of(table.file(), paths, rows).await
+    }
+
+    pub(super) async fn columns_of(
+        &self,
+        name: &'static str,
+        paths: &[&str],
+        rows: &[Range<u64>],
+    ) -> Result<Columns, Fault> {
+        let open = self.open_named(self.account(), name).await?;
+        let (footer, file) = (open.footer.clone(), self.meta.file_named(name)?);
         let (key, all) = (self.key(&file.path), footer.rows());
         if rows.iter().any(|r| r.start > r.end || r.end > all) {
             return Err(corrupt(&key, format_args!("it has {all} rows, but others refer to rows beyond")));
         }
-        let indexes = Box::pin(self.page_indexes(table, &open, rows)).await?;
+        let indexes = Box::pin(self.page_indexes(name, &open, rows)).await?;
         if let Some(whole) = &open.whole {
             return Ok(Columns::cached(footer, indexes, whole.clone(), self.cache.pages.clone()));
         }
@@ -162,7 +180,7 @@ impl Block {
                 added.ok_or_else(|| corrupt(&key, "its page index is incomplete"))?;
             }
         }
-        if table == Table::Profiles
+        if name == Table::Profiles.file()
             && let Some(sparse) = Box::pin(self.shared_pieces(file, &pages)).await?
         {
             return Ok(Columns::cached(footer, indexes, Arc::new(sparse), self.cache.pages.clone()));

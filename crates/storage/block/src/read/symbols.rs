@@ -27,7 +27,7 @@ use crate::read::sums::StackSums;
 use crate::refusal::corrupt;
 
 /// Maximum text size of one dataset, because string offsets have 32 bits.
-pub(crate) const MAX_TEXT_BYTES: usize = u32::MAX as usize;
+pub const MAX_TEXT_BYTES: usize = u32::MAX as usize;
 
 /// The names of a dataset's stacks.
 pub(crate) enum StackNames {
@@ -465,7 +465,7 @@ fn read_stacks(columns: &Checked, rows: Range<u64>, all: bool, out: &mut Symbols
 }
 
 /// Reads the parents of the nodes from 1 on. Each is `parent_delta` rows before its child.
-pub(crate) fn read_parents(columns: &Checked, rows: &[Range<u64>], parent: &mut Vec<u32>) -> Result<(), Fault> {
+pub fn read_parents(columns: &Checked, rows: &[Range<u64>], parent: &mut Vec<u32>) -> Result<(), Fault> {
     for (id, delta) in (1u32..).zip(columns.u32s("parent_delta", rows)?) {
         let up = id.checked_sub(delta as u32).filter(|up| *up < id);
         parent.push(up.ok_or_else(|| corrupt(columns.name(), "a node has an invalid parent"))?);

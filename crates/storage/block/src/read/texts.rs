@@ -16,7 +16,7 @@ use crate::refusal::{corrupt, unreadable};
 const MAX_PAGE_ROWS: usize = 1 << 20;
 
 /// It moves forwards only. Rows are those of the file.
-pub(crate) struct TextCursor<'c> {
+pub struct TextCursor<'c> {
     columns: &'c Checked,
     path: &'static str,
     /// The remaining pages of the open row group, which ends before `group_end`.
@@ -43,13 +43,13 @@ struct Texts {
 }
 
 impl<'c> TextCursor<'c> {
-    pub(crate) fn new(columns: &'c Checked, path: &'static str) -> Self {
+    pub fn new(columns: &'c Checked, path: &'static str) -> Self {
         let values = PageValues::Indexes(Vec::new());
         TextCursor { columns, path, pages: None, group_end: 0, dictionary: Texts::default(), rows: 0..0, values }
     }
 
     /// Decodes the page that has a row. Returns the end of its rows.
-    pub(crate) fn seek(&mut self, row: u64) -> Result<u64, Fault> {
+    pub fn seek(&mut self, row: u64) -> Result<u64, Fault> {
         if row >= self.group_end {
             self.open_group(row)?;
         }
@@ -61,7 +61,7 @@ impl<'c> TextCursor<'c> {
 
     /// The row must be in the page of the last [`TextCursor::seek`].
     #[inline]
-    pub(crate) fn get(&self, row: u64) -> &str {
+    pub fn get(&self, row: u64) -> &str {
         let at = (row - self.rows.start) as usize;
         match &self.values {
             PageValues::Plain(texts) => texts.get(at),
@@ -121,7 +121,7 @@ impl<'c> TextCursor<'c> {
 }
 
 /// Finds the rows whose text passes a test. Each entry of a dictionary is tested once.
-pub(crate) struct TextFilter<'c> {
+pub struct TextFilter<'c> {
     cursor: TextCursor<'c>,
     is_wanted: fn(&str) -> bool,
     /// For each entry of the dictionary of the cursor.
@@ -129,12 +129,12 @@ pub(crate) struct TextFilter<'c> {
 }
 
 impl<'c> TextFilter<'c> {
-    pub(crate) fn new(columns: &'c Checked, path: &'static str, is_wanted: fn(&str) -> bool) -> Self {
+    pub fn new(columns: &'c Checked, path: &'static str, is_wanted: fn(&str) -> bool) -> Self {
         TextFilter { cursor: TextCursor::new(columns, path), is_wanted, verdicts: Vec::new() }
     }
 
     /// Removes the rows of one page from the start of `left`, and returns the wanted ones.
-    pub(crate) fn take_page(&mut self, left: &mut Range<u64>) -> Result<Vec<u64>, Fault> {
+    pub fn take_page(&mut self, left: &mut Range<u64>) -> Result<Vec<u64>, Fault> {
         let TextFilter { cursor, is_wanted, verdicts } = self;
         let is_new_group = left.start >= cursor.group_end;
         let rows = left.start..cursor.seek(left.start)?.min(left.end);

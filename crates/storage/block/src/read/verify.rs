@@ -68,7 +68,7 @@ impl Block {
         Ok(())
     }
 
-    pub(super) async fn verify_bytes(
+    pub(crate) async fn verify_bytes(
         &self,
         file: &FileMeta,
         damages: &mut Vec<BlockDamage>,

@@ -15,6 +15,7 @@ use parquet::errors::ParquetError;
 use parquet::file::metadata::{KeyValue, SortingColumn};
 use parquet::file::properties::{EnabledStatistics, WriterProperties, WriterPropertiesPtr, WriterVersion};
 use parquet::file::writer::{SerializedFileWriter, SerializedPageWriter, TrackedWrite};
+use parquet::schema::parser::parse_message_type;
 use parquet::schema::types::{ColumnDescPtr, ColumnPath, TypePtr};
 
 use crate::layout::{Column, Encode, Optional, Packing, REVISION, Table};
@@ -44,8 +45,8 @@ pub(crate) struct EncodeOptions {
 
 /// An encoded file.
 #[derive(Debug)]
-pub(crate) struct Encoded {
-    pub(crate) content: FileContent,
+pub struct Encoded {
+    pub content: FileContent,
     pub(crate) sums: Checksums,
     /// Size of the page indexes and the footer.
     pub(crate) tail_bytes: u64,
@@ -53,7 +54,7 @@ pub(crate) struct Encoded {
 
 impl Encoded {
     /// Returns the description of the file for `meta.json`.
-    pub(crate) fn describe(&self, path: &str) -> FileMeta {
+    pub fn describe(&self, path: &str) -> FileMeta {
         FileMeta {
             path: path.to_owned(),
             size: self.sums.size,
@@ -65,10 +66,20 @@ impl Encoded {
     }
 }
 
-pub(crate) struct TableWriter {
-    table: Table,
+/// The description of a Parquet file.
+pub struct TableLayout {
+    pub file: &'static str,
+    /// In the text form of the Parquet format.
+    pub schema: String,
+    /// In the order of the schema.
+    pub columns: Vec<Column>,
+    /// The columns that rows are sorted by, as indexes of `columns`.
+    pub sorted_by: &'static [i32],
+}
+
+pub struct TableWriter {
+    layout: TableLayout,
     options: EncodeOptions,
-    columns: Vec<Column>,
     file: SerializedFileWriter<Sink>,
     open: Option<Group>,
 }
@@ -82,11 +93,22 @@ impl TableWriter {
     pub(crate) fn with(table: Table, options: &EncodeOptions, optional: Optional) -> Result<Self, Fault> {
         let mut columns = table.columns();
         columns.extend(optional.columns());
-        let schema: TypePtr = table.schema(optional)?;
-        let properties = properties(table, &columns, &[], options).map_err(unwritable(table.file()))?;
+        let sorted_by = table.sorted_by(options.version);
+        Self::create(TableLayout { file: table.file(), schema: table.schema(optional), columns, sorted_by }, options)
+    }
+
+    /// Creates a densely packed table that is not part of a block. If it becomes large, it goes to `spill`.
+    pub fn dense(layout: TableLayout, spill: &Scratch) -> Result<Self, Fault> {
+        Self::create(layout, &EncodeOptions { version: 1, packing: Packing::Dense, spill: Some(spill.clone()) })
+    }
+
+    fn create(layout: TableLayout, options: &EncodeOptions) -> Result<Self, Fault> {
+        let fault = unwritable(layout.file);
+        let schema = parse_message_type(&layout.schema).map(TypePtr::from).map_err(&fault)?;
+        let properties = properties(&layout, &[], options).map_err(&fault)?;
         let sink = Sink::new(options.spill.clone());
-        let file = SerializedFileWriter::new(sink, schema, properties).map_err(unwritable(table.file()))?;
-        Ok(TableWriter { table, options: options.clone(), columns, file, open: None })
+        let file = SerializedFileWriter::new(sink, schema, properties).map_err(&fault)?;
+        Ok(TableWriter { layout, options: options.clone(), file, open: None })
     }
 
     /// Heap memory of the open row group, and of the file if it is not on disk.
@@ -97,12 +119,12 @@ impl TableWriter {
     /// Closes the open row group and opens another. The columns in `dictionaries` use a dictionary in the new one.
     pub(crate) fn open(&mut self, dictionaries: &[usize]) -> Result<(), Fault> {
         self.close()?;
-        let fault = unwritable(self.table.file());
-        let properties = properties(self.table, &self.columns, dictionaries, &self.options).map_err(&fault)?;
+        let fault = unwritable(self.layout.file);
+        let properties = properties(&self.layout, dictionaries, &self.options).map_err(&fault)?;
         let schema = self.file.schema_descr();
         let columns =
-            (0..self.columns.len()).map(|i| ColumnBuffer::new(schema.column(i), properties.clone())).collect();
-        self.open = Some(Group { file: self.table.file(), columns, waiting: 0, rows: 0 });
+            (0..self.layout.columns.len()).map(|i| ColumnBuffer::new(schema.column(i), properties.clone())).collect();
+        self.open = Some(Group { file: self.layout.file, columns, waiting: 0, rows: 0 });
         Ok(())
     }
 
@@ -115,7 +137,7 @@ impl TableWriter {
     }
 
     /// Starts a dataset. It continues the open row group if that is small.
-    pub(crate) fn dataset(&mut self) -> Result<(), Fault> {
+    pub fn dataset(&mut self) -> Result<(), Fault> {
         match &self.open {
             Some(group) if group.rows < MIN_GROUP_ROWS => Ok(()),
             _ => self.open(&[]),
@@ -123,7 +145,7 @@ impl TableWriter {
     }
 
     /// Returns the row group for the next row. Opens a new one if the current one is full.
-    pub(crate) fn next_row(&mut self) -> Result<&mut Group, Fault> {
+    pub fn next_row(&mut self) -> Result<&mut Group, Fault> {
         if self.open.as_ref().is_some_and(|group| group.rows >= MAX_GROUP_ROWS) {
             self.open(&[])?;
         }
@@ -133,7 +155,7 @@ impl TableWriter {
     fn close(&mut self) -> Result<(), Fault> {
         let Some(mut group) = self.open.take() else { return Ok(()) };
         group.flush()?;
-        let fault = unwritable(self.table.file());
+        let fault = unwritable(self.layout.file);
         let closed = group.columns.into_iter().map(ColumnBuffer::close);
         let closed: Vec<_> = closed.collect::<Result<_, _>>().map_err(&fault)?;
         let mut row_group = self.file.next_row_group().map_err(&fault)?;
@@ -144,10 +166,10 @@ impl TableWriter {
         Ok(())
     }
 
-    pub(crate) fn finish(mut self) -> Result<Encoded, Fault> {
+    pub fn finish(mut self) -> Result<Encoded, Fault> {
         self.close()?;
         let before = self.file.bytes_written() as u64;
-        let sink = self.file.into_inner().map_err(unwritable(self.table.file()))?;
+        let sink = self.file.into_inner().map_err(unwritable(self.layout.file))?;
         let (content, sums) = sink.finish();
         Ok(Encoded { tail_bytes: sums.size - before, content, sums })
     }
@@ -159,12 +181,11 @@ fn created_by(version: u32) -> String {
 }
 
 fn properties(
-    table: Table,
-    columns: &[Column],
+    layout: &TableLayout,
     dictionaries: &[usize],
     &EncodeOptions { version, packing, .. }: &EncodeOptions,
 ) -> parquet::errors::Result<WriterPropertiesPtr> {
-    let sorted = table.sorted_by(version).iter();
+    let sorted = layout.sorted_by.iter();
     let sorted = sorted.map(|i| SortingColumn { column_idx: *i, descending: false, nulls_first: false }).collect();
     let mut b = WriterProperties::builder()
         .set_writer_version(WriterVersion::PARQUET_1_0)
@@ -175,7 +196,7 @@ fn properties(
         .set_dictionary_enabled(false)
         .set_dictionary_page_size_limit(DICTIONARY_BYTES)
         .set_data_page_size_limit(PAGE_BYTES);
-    for (i, column) in columns.iter().enumerate() {
+    for (i, column) in layout.columns.iter().enumerate() {
         let path = || ColumnPath::new(column.path.split('.').map(str::to_owned).collect());
         let encode = if dictionaries.contains(&i) { Encode::Dictionary } else { column.encode };
         let statistics = if column.statistics { EnabledStatistics::Page } else { EnabledStatistics::Chunk };
@@ -198,7 +219,7 @@ fn properties(
 }
 
 /// One row group. Columns are identified by their index. A row is complete when every column has its value.
-pub(crate) struct Group {
+pub struct Group {
     file: &'static str,
     columns: Vec<ColumnBuffer>,
     /// Number of rows that are not encoded yet.
@@ -319,35 +340,35 @@ fn move_all<T: DataType>(
 }
 
 impl Group {
-    pub(crate) fn u32(&mut self, column: usize, value: u32) {
+    pub fn u32(&mut self, column: usize, value: u32) {
         if let Values::U32(v) = &mut self.columns[column].values {
             v.push(value as i32);
         }
     }
 
-    pub(crate) fn u64(&mut self, column: usize, value: u64) {
+    pub fn u64(&mut self, column: usize, value: u64) {
         self.i64(column, value as i64);
     }
 
-    pub(crate) fn i64(&mut self, column: usize, value: i64) {
+    pub fn i64(&mut self, column: usize, value: i64) {
         if let Values::I64(v) = &mut self.columns[column].values {
             v.push(value);
         }
     }
 
-    pub(crate) fn f64(&mut self, column: usize, value: f64) {
+    pub fn f64(&mut self, column: usize, value: f64) {
         if let Values::F64(v) = &mut self.columns[column].values {
             v.push(value);
         }
     }
 
-    pub(crate) fn bool(&mut self, column: usize, value: bool) {
+    pub fn bool(&mut self, column: usize, value: bool) {
         if let Values::Bool(v) = &mut self.columns[column].values {
             v.push(value);
         }
     }
 
-    pub(crate) fn text(&mut self, column: usize, value: &ByteArray) {
+    pub fn text(&mut self, column: usize, value: &ByteArray) {
         if let Values::Text(v) = &mut self.columns[column].values {
             v.push(value.clone());
         }
@@ -365,7 +386,7 @@ impl Group {
     }
 
     /// Starts a list of structs, whose fields have these columns. The caller must add `len` values to each.
-    pub(crate) fn list(&mut self, columns: Range<usize>, len: usize) {
+    pub fn list(&mut self, columns: Range<usize>, len: usize) {
         for column in &mut self.columns[columns] {
             column.definition_levels.extend(std::iter::repeat_n(i16::from(len > 0), len.max(1)));
             column.repetition_levels.extend((0..len.max(1)).map(|i| i16::from(i > 0)));
@@ -415,7 +436,7 @@ impl Group {
     }
 
     /// Ends `n` rows.
-    pub(crate) fn rows(&mut self, n: usize) -> Result<(), Fault> {
+    pub fn rows(&mut self, n: usize) -> Result<(), Fault> {
         self.rows += n as u64;
         self.waiting += n;
         if self.waiting >= BATCH_ROWS {

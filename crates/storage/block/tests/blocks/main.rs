@@ -15,7 +15,6 @@ mod rolled;
 mod round_trip;
 mod shuffled;
 mod spans;
-mod summaries;
 mod verified;
 
 use std::collections::BTreeSet;

@@ -5,6 +5,7 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use flamestore_block::Block;
+use flamestore_block::read::restricted_to_services;
 use flamestore_block::read::{ProfileIds, SeriesRun, batches_of};
 use flamestore_flamegraph::quantity::InstanceFinder;
 use flamestore_memory::Budget;
@@ -14,7 +15,7 @@ use futures::{Stream, StreamExt};
 use super::RowScan;
 use crate::block_reads::spawned;
 use crate::select::memory::reserve;
-use crate::snapshot::{restricted, selected_datasets};
+use crate::snapshot::selected_datasets;
 
 /// Services are listed together while their blocks have at most this many series, of all profile types. One that is sorted
 /// by hour counts for each hour. Store-gateways that share the instances of a query must agree on it, so a change needs a new
@@ -56,7 +57,7 @@ impl RowScan<'_> {
         let mut batches = Vec::new();
         for services in batches_of(MAX_LISTED_SERIES, series, |(_, count)| *count) {
             let names = services[0].0.into()..=services[services.len() - 1].0.into();
-            batches.push(ServiceBatch { blocks: restricted(&blocks, &names), names });
+            batches.push(ServiceBatch { blocks: restricted_to_services(&blocks, &names), names });
         }
         batches
     }

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use flamestore_block::read::{BlockDamage, SummaryReader};
-use flamestore_block::summary::{Period, SummaryMeta, summary_folder};
+use flamestore_block::read::BlockDamage;
 use flamestore_block::{BlockCache, Ulid};
 use flamestore_model::{Fault, Kind, TenantId, TimeRange};
+use flamestore_summary::{Period, SummaryMeta, SummaryReader, summary_folder};
 
 use crate::blocks::store::{Store, told};
 

@@ -2,11 +2,11 @@
 
 use std::slice;
 
+use flamestore_block::tables::{Checked, Columns};
 use flamestore_flamegraph::summary::{AmountVisitor, CodeAmount, CodeTable, CodeValues, FunctionAmount, Section};
 use flamestore_model::Fault;
 
 use super::{EncodedCode, SummaryReader};
-use crate::read::columns::{Checked, Columns};
 
 /// Maximum number of rows that are decoded at once.
 const DECODED_ROWS: usize = 2048;

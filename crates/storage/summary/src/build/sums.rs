@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use flamestore_block::summary::{CodeSums, SectionInput};
 use flamestore_contract::SharedLabels;
 use flamestore_flamegraph::quantity::{LoadSum, TreePart, TreePlan, WindowLoad};
 use flamestore_flamegraph::summary::{CodeAmount, CodeRow, CodeTable, LoadRow, Section};
@@ -13,6 +12,7 @@ use flamestore_stacks::native::UsedTables;
 use hashbrown::HashMap;
 
 use super::groups::{dividing_labels, group_key};
+use crate::write::{CodeSums, SectionInput};
 
 #[derive(Default)]
 pub(super) struct SectionSums {

@@ -1,14 +1,13 @@
 //! Reads the functions of a summary that has several row groups and pages, and more names than fit into a dictionary.
 
 use flamestore_block::BlockCache;
-use flamestore_block::read::SummaryReader;
-use flamestore_block::summary::{SUMMARY_VERSION, SectionInput, SummaryInfo, SummaryWriter};
 use flamestore_flamegraph::CodeCost;
 use flamestore_flamegraph::summary::{CodeAmount, CodeRow, CodeTable, CodeValues, Section, function_id};
 use flamestore_memory::Scratch;
 use flamestore_model::TenantId;
 use flamestore_model::frame::CodeKind;
 use flamestore_objstore::Bucket;
+use flamestore_summary::{SUMMARY_VERSION, SectionInput, SummaryInfo, SummaryReader, SummaryWriter};
 use serde_json::json;
 
 const TYPES: [&str; 2] = ["memory:alloc_space:bytes:space:bytes", "process_cpu:cpu:nanoseconds:cpu:nanoseconds"];

@@ -3,17 +3,17 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use flamestore_block::summary::{Period, SummaryInfo};
 use flamestore_contract::{CodeDecoder, LoadDecoder, SharedLabels, SummaryFiles};
 use flamestore_flamegraph::summary::{CodeTable, CodeValues, Section, SectionScope, is_cpu_time};
 use flamestore_model::time::HOUR_NANOS;
 use flamestore_model::{Fault, ProfileType};
 use flamestore_tasks::blocking;
 
-use super::StoredSummary;
 use super::groups::group_key;
 use super::inputs::Inputs;
 use super::sums::SectionSums;
+use crate::info::{Period, SummaryInfo};
+use crate::stored::StoredSummary;
 
 /// By service.
 pub(super) type Sums = BTreeMap<Arc<str>, SectionSums>;

@@ -14,7 +14,7 @@ use crate::layout::{SummaryTable, Table};
 
 pub(super) fn has_column(table: Table, path: &str) -> bool {
     match table {
-        Table::Summary(_, SummaryTable::Services) => path != "amount",
+        Table(_, SummaryTable::Services) => path != "amount",
         _ => !["estimated_amount", "self_amount", "total_amount", "file"].contains(&path),
     }
 }

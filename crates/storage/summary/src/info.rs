@@ -1,29 +1,15 @@
-//! Summaries: the load, functions and libraries of all services of a tenant for a day, an hour or five minutes.
-//!
-//! A summary is a folder of Parquet files like a block, but it belongs to a window of time. So it stays valid when blocks are
-//! merged. See `docs/reference/summary-format.md` and ADR 26.
-
-mod code_sums;
-mod function_hours;
-mod minutes;
-mod trees;
-mod write;
+//! The window of a summary, its entry in the index, and its `meta.json`.
 
 use std::collections::BTreeSet;
 
+use flamestore_block::meta::{FileMeta, META_FILE};
+use flamestore_block::{Hidden, Ulid};
 use flamestore_flamegraph::summary::is_cpu_time;
 use flamestore_model::{Fault, Hole, ProfileType, TenantId, TimeRange};
 use flamestore_objstore::{Bucket, sealed};
 use serde::{Deserialize, Serialize};
 
-pub use code_sums::CodeSums;
-pub use flamestore_flamegraph::quantity::read_range as summary_range;
-pub use minutes::MinutesByService;
-pub use write::{SectionInput, SummaryWriter, WrittenSummary};
-
-use crate::meta::{FileMeta, META_FILE};
-use crate::read::Hidden;
-use crate::ulid::Ulid;
+use crate::summary_range;
 
 /// Raise it when the files or the definitions of frames and quantities change. Summaries are then written again.
 pub const SUMMARY_VERSION: u32 = 4;

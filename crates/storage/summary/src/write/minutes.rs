@@ -3,14 +3,15 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use flamestore_block::tables::{Group, TableWriter};
 use flamestore_flamegraph::minutes::{HOURS_OF_DAY, MINUTES_OF_HOUR, MinuteRows};
 use flamestore_flamegraph::quantity::DayMinutes;
+use flamestore_memory::Scratch;
 use flamestore_model::Fault;
 use parquet::data_type::ByteArray;
 
-use super::write::{next_row, without_noise};
+use super::{next_row, without_noise};
 use crate::layout::Table;
-use crate::write::table::{EncodeOptions, Group, TableWriter};
 
 /// The groups of each service in their stored order. One without groups has one entry.
 pub type MinutesByService = BTreeMap<Arc<str>, Vec<DayMinutes>>;
@@ -21,8 +22,8 @@ pub(super) struct MinuteWriter {
 }
 
 impl MinuteWriter {
-    pub(super) fn new(options: &EncodeOptions) -> Result<Self, Fault> {
-        Ok(MinuteWriter { table: TableWriter::new(Table::MINUTES, options)?, rows: 0 })
+    pub(super) fn new(spill: &Scratch) -> Result<Self, Fault> {
+        Ok(MinuteWriter { table: Table::MINUTES.writer(spill)?, rows: 0 })
     }
 
     /// Writes equal minutes of the hour of all these services together. Returns their rows.

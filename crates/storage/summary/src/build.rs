@@ -1,12 +1,18 @@
 //! Writes a summary. Its sums come from the queries that it replaces, or from earlier summaries.
 
+mod copy;
+mod details;
+mod groups;
+mod inputs;
+mod scanner;
+mod sums;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::slice;
 use std::sync::Arc;
 
 use flamestore_block::Block;
-use flamestore_block::read::ProfileIds;
-use flamestore_block::summary::{ListedSummary, Period, SummaryInfo, SummaryWriter, WrittenSummary};
+use flamestore_block::read::restricted_to_services;
 use flamestore_contract::{Answer, SharedLabels, SummaryFiles};
 use flamestore_flamegraph::quantity::{FoldOptions, Instance, InstanceSum, LoadSum};
 use flamestore_flamegraph::summary::{CodeTable, is_cpu_time};
@@ -18,15 +24,14 @@ use flamestore_model::{
 use flamestore_stacks::native::UsedTables;
 use flamestore_tasks::blocking;
 
-use super::StoredSummary;
-use super::copy::{Copier, Sums};
-use super::inputs::{Inputs, inputs};
-use super::sums::SectionSums;
-use crate::fold::RowScan;
-use crate::naming::QueryTables;
-use crate::read_context::ReadContext;
-use crate::select::by_service::ProfilesByService;
-use crate::snapshot::{ReadSnapshot, restricted};
+use copy::{Copier, Sums};
+use inputs::{Inputs, inputs};
+pub use scanner::BlockScanner;
+use sums::SectionSums;
+
+use crate::info::{ListedSummary, Period, SummaryInfo};
+use crate::stored::{StoredSummary, SummaryStore};
+use crate::write::{SummaryWriter, WrittenSummary};
 
 /// Maximum number of services that are summed together.
 const MAX_SERVICES: usize = 64;
@@ -69,7 +74,7 @@ impl SummaryJob {
         }
     }
 
-    pub(super) fn has_blocks_of(&self, service: &str) -> bool {
+    fn has_blocks_of(&self, service: &str) -> bool {
         self.has_all_blocks || self.info.backfilled.contains(service)
     }
 }
@@ -87,15 +92,14 @@ pub struct ServiceOutcomes {
     pub deleted: BTreeSet<String>,
 }
 
-impl ReadContext {
+impl SummaryStore {
     /// Returns whether debug information has changed the names in a summary.
-    pub async fn has_outdated_names(&self, tenant: &TenantId, info: &SummaryInfo) -> Result<bool, Fault> {
-        let tables = QueryTables::new(self.naming.clone(), tenant.clone());
-        if !info.has_addresses || tables.are_current(&UsedTables::of_unread_builds()).await {
+    pub async fn has_outdated_names(&self, info: &SummaryInfo, now_nanos: i64) -> Result<bool, Fault> {
+        if !info.has_addresses || self.host.has_current_names(&UsedTables::of_unread_builds()).await {
             return Ok(false);
         }
-        let summary = self.stored_summary(tenant, info.clone(), &tables);
-        let is_old = info.window().to_nanos < self.clock.now_nanos() - RETRY_NAMES_NANOS;
+        let summary = self.stored_summary(info.clone());
+        let is_old = info.window().to_nanos < now_nanos - RETRY_NAMES_NANOS;
         for same in summary.sections().await?.chunk_by(|a, b| a.symbol_tables == b.symbol_tables) {
             let is_given_up = is_old && UsedTables::parse(&same[0].symbol_tables).has_failed();
             if !is_given_up && !summary.has_current_names(&same[0]).await {
@@ -109,13 +113,12 @@ impl ReadContext {
     /// and is [changed](SummaryInfo::changed) in the new summary.
     pub async fn summarise(
         &self,
-        tenant: &TenantId,
+        scanner: &impl BlockScanner,
         job: SummaryJob,
     ) -> Result<(WrittenSummary, ServiceOutcomes), Fault> {
-        let tables = QueryTables::new(self.naming.clone(), tenant.clone());
         let listed: Vec<&ListedSummary> = job.earlier.iter().filter(|summary| !summary.info.is_empty).collect();
-        let earlier: Vec<_> = listed.iter().map(|it| self.stored_summary(tenant, it.info.clone(), &tables)).collect();
-        let mut writer = SummaryWriter::new(&self.bounds.scratch)?;
+        let earlier: Vec<_> = listed.iter().map(|it| self.stored_summary(it.info.clone())).collect();
+        let mut writer = SummaryWriter::new(scanner.scratch())?;
         let mut info = job.info.clone();
         let mut outcome = ServiceOutcomes::default();
         let mut all = inputs(&job, &listed, &earlier, &mut outcome).await?;
@@ -123,10 +126,11 @@ impl ReadContext {
             all.retain(|profile_type, _| ProfileType::parse(profile_type).is_ok_and(|parsed| is_cpu_time(&parsed)));
         }
         for (profile_type, services) in all {
-            let build = Build { context: self, tenant, job: &job, earlier: &earlier, profile_type: &profile_type };
+            let build =
+                Build { scanner, tenant: &self.tenant, job: &job, earlier: &earlier, profile_type: &profile_type };
             let mut services = &Vec::from_iter(services)[..];
             while let [(_, first), ..] = services {
-                let mut free_rows = (self.bounds.max_bytes as u64 / ROW_BYTES).max(first.rows);
+                let mut free_rows = (scanner.max_bytes() as u64 / ROW_BYTES).max(first.rows);
                 let fits = |(_, inputs): &&(_, Inputs)| {
                     let left = free_rows.checked_sub(inputs.rows).inspect(|left| free_rows = *left);
                     left.is_some() && inputs.is_computed == first.is_computed
@@ -146,12 +150,12 @@ impl ReadContext {
 }
 
 /// Makes the sections of one profile type.
-pub(super) struct Build<'a> {
-    pub(super) context: &'a ReadContext,
-    pub(super) tenant: &'a TenantId,
-    pub(super) job: &'a SummaryJob,
+struct Build<'a, S> {
+    scanner: &'a S,
+    tenant: &'a TenantId,
+    job: &'a SummaryJob,
     earlier: &'a [StoredSummary],
-    pub(super) profile_type: &'a str,
+    profile_type: &'a str,
 }
 
 /// The loads of some services. It ignores the others that their blocks have between them.
@@ -167,11 +171,11 @@ impl InstanceSum for ServiceLoads {
 }
 
 /// Whether another attempt would fail too.
-pub(super) fn is_lasting(fault: &Fault) -> bool {
+fn is_lasting(fault: &Fault) -> bool {
     fault.is_data_loss() || fault.id == FaultId::MergeTooLarge
 }
 
-impl Build<'_> {
+impl<S: BlockScanner> Build<'_, S> {
     /// Marks the services that fail in `info`.
     async fn computed(&self, batch: &[(Arc<str>, Inputs)], info: &mut SummaryInfo) -> Result<Sums, Fault> {
         let mut all = Sums::new();
@@ -227,15 +231,14 @@ impl Build<'_> {
         Copier { info: &self.job.info, earlier: self.earlier, batch, tables }.sums().await
     }
 
-    pub(super) fn query(&self, range: TimeRange) -> Result<TreeQuery, Fault> {
+    fn query(&self, range: TimeRange) -> Result<TreeQuery, Fault> {
         // An equal sign would also select the other names of the type.
         let selector = self.job.visible.clone().and(Matcher::any_of(PROFILE_TYPE, [self.profile_type])?);
         Ok(TreeQuery { uncached: true, ..TreeQuery::whole(Select { selector, ..Select::everything(range) }) })
     }
 
-    fn blocks_of(&self, services: &[Arc<str>]) -> ReadSnapshot {
-        let blocks = restricted(&self.job.blocks, &(services[0].clone()..=services[services.len() - 1].clone()));
-        ReadSnapshot { heads: Vec::new(), blocks: Arc::new(blocks), partial: false }
+    fn blocks_of(&self, services: &[Arc<str>]) -> Vec<Arc<Block>> {
+        restricted_to_services(&self.job.blocks, &(services[0].clone()..=services[services.len() - 1].clone()))
     }
 
     /// After a failure, `sums` has what could be computed.
@@ -284,10 +287,8 @@ impl Build<'_> {
         let empty = |service: &Arc<str>| (service.clone(), LoadSum::new(whole, info.period.bucket_nanos()));
         let loads = ServiceLoads(services.iter().map(empty).collect());
         let timed = TreeQuery { timed: true, ..self.query(info.inputs())? };
-        let scan = RowScan::new(self.context, self.tenant, &timed, ProfileIds::Ambiguous);
         let options = FoldOptions { kind, range: whole, window: whole, ends_now: false };
-        let ServiceLoads(loads) = Box::pin(scan.fold_blocks(&self.blocks_of(services).blocks, options, loads)).await?;
-        complete(scan.reads.finish(self.context))?;
+        let ServiceLoads(loads) = complete(self.scanner.fold(self.blocks_of(services), &timed, options, loads).await?)?;
         let has_groups = info.period != Period::FiveMinutes;
         let finish = move |(service, load)| (service, SectionSums::of_load(whole, load, has_groups));
         blocking(move || loads.into_iter().map(finish).collect()).await
@@ -302,24 +303,21 @@ impl Build<'_> {
         weight: Option<f64>,
         sums: &mut Sums,
     ) -> Result<(), Fault> {
-        let context = self.context;
         let mut ranges = vec![query.select.range];
         while let Some(range) = ranges.pop() {
             query.select.range = range;
             let blocks = self.blocks_of(services);
-            let bounds = context.bounds.clone();
             let half = (range.to_nanos - range.from_nanos) / 2;
             let can_halve = services.len() == 1 && half >= MIN_MERGE_NANOS;
-            let (profiles, tables) =
-                match context.gather_with_tables::<ProfilesByService>(self.tenant, blocks, &query, bounds).await {
-                    Err(fault) if fault.id == FaultId::MergeTooLarge && can_halve => {
-                        ranges.push(TimeRange { to_nanos: range.from_nanos + half, ..range });
-                        ranges.push(TimeRange { from_nanos: range.from_nanos + half + 1, ..range });
-                        continue;
-                    }
-                    gathered => gathered?,
-                };
-            let ProfilesByService(profiles) = complete(profiles)?;
+            let (profiles, tables) = match self.scanner.profiles_by_service(blocks, &query).await {
+                Err(fault) if fault.id == FaultId::MergeTooLarge && can_halve => {
+                    ranges.push(TimeRange { to_nanos: range.from_nanos + half, ..range });
+                    ranges.push(TimeRange { from_nanos: range.from_nanos + half + 1, ..range });
+                    continue;
+                }
+                gathered => gathered?,
+            };
+            let profiles = complete(profiles)?;
             let mut all = std::mem::take(sums);
             let add = move || {
                 for (service, profile) in profiles {
@@ -337,7 +335,7 @@ impl Build<'_> {
     }
 }
 
-pub(super) fn complete<T>(answer: Answer<T>) -> Result<T, Fault> {
+fn complete<T>(answer: Answer<T>) -> Result<T, Fault> {
     match &answer.completeness {
         missing if missing.is_complete() => Ok(answer.value),
         missing if *missing == Missing::Block.into() => Err(Fault::corrupt("a block of the window is damaged")),

@@ -1,13 +1,14 @@
 //! Writes tree.parquet and tree_names.parquet of a day.
 
+use flamestore_block::tables::{Encoded, TableWriter};
 use flamestore_flamegraph::OrderedTree;
 use flamestore_flamegraph::summary::TreeRows;
+use flamestore_memory::Scratch;
 use flamestore_model::Fault;
 use parquet::data_type::ByteArray;
 
-use super::write::next_row;
+use super::next_row;
 use crate::layout::Table;
-use crate::write::table::{EncodeOptions, Encoded, TableWriter};
 
 pub(super) struct TreeWriter {
     nodes: TableWriter,
@@ -17,8 +18,8 @@ pub(super) struct TreeWriter {
 }
 
 impl TreeWriter {
-    pub(super) fn new(options: &EncodeOptions) -> Result<Self, Fault> {
-        let (nodes, names) = (TableWriter::new(Table::TREE, options)?, TableWriter::new(Table::TREE_NAMES, options)?);
+    pub(super) fn new(spill: &Scratch) -> Result<Self, Fault> {
+        let (nodes, names) = (Table::TREE.writer(spill)?, Table::TREE_NAMES.writer(spill)?);
         Ok(TreeWriter { nodes, names, rows: TreeRows::default() })
     }
 

@@ -3,8 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use flamestore_block::read::ProfileIds;
-use flamestore_block::summary::{MinutesByService, SectionInput, SummaryWriter};
+use flamestore_block::read::restricted_to_services;
 use flamestore_contract::SharedLabels;
 use flamestore_flamegraph::quantity::{DaySum, FoldOptions, Instance, InstanceSum};
 use flamestore_flamegraph::{OrderedTree, Tree, budget};
@@ -12,10 +11,8 @@ use flamestore_model::{Fault, Missing, ProfileType, QuantityKind, Selector, Tree
 use flamestore_tasks::try_blocking;
 use futures::{StreamExt, TryStreamExt};
 
-use super::build::{Build, complete, is_lasting};
-use crate::fold::RowScan;
-use crate::select::batch::PlacedQuery;
-use crate::snapshot::{ReadSnapshot, restricted};
+use super::{BlockScanner, Build, complete, is_lasting};
+use crate::write::{MinutesByService, SectionInput, SummaryWriter};
 
 /// Number of trees that are merged concurrently.
 const PARALLEL_TREES: usize = 4;
@@ -42,7 +39,7 @@ impl InstanceSum for DaySums {
     }
 }
 
-impl Build<'_> {
+impl<S: BlockScanner> Build<'_, S> {
     /// Writes sections with their details. A service gets none if it is too large, or if its blocks differ from its load.
     pub(super) async fn write(&self, mut writer: SummaryWriter, sections: Sections) -> Result<SummaryWriter, Fault> {
         let mut pending = vec![sections];
@@ -99,9 +96,8 @@ impl Build<'_> {
             return Ok(None);
         }
         let query = TreeQuery { origins: true, ..self.query(self.job.info.window())? };
-        let blocks = restricted(&self.job.blocks_of_day, &(service.clone()..=service.clone()));
-        let snapshot = ReadSnapshot { heads: Vec::new(), blocks: Arc::new(blocks), partial: false };
-        let answer = self.context.tree(self.tenant, snapshot, PlacedQuery::alone(query)).await;
+        let blocks = restricted_to_services(&self.job.blocks_of_day, &(service.clone()..=service.clone()));
+        let answer = self.scanner.tree(blocks, query).await;
         if answer.as_ref().is_ok_and(|answer| answer.completeness.lacks(&Missing::Stacks)) {
             return Ok(None);
         }
@@ -120,7 +116,7 @@ impl Build<'_> {
         };
         let kind = QuantityKind::of(&profile_type);
         let day = info.window();
-        let mut sums = DaySums { by_service: BTreeMap::new(), bytes: 0, max_bytes: self.context.bounds.max_bytes };
+        let mut sums = DaySums { by_service: BTreeMap::new(), bytes: 0, max_bytes: self.scanner.max_bytes() };
         for (service, section) in sections {
             for selector in group_selectors(section)? {
                 let sum = DaySum::new(kind, day);
@@ -130,12 +126,9 @@ impl Build<'_> {
             }
         }
         let timed = TreeQuery { timed: true, ..self.query(info.inputs())? };
-        let scan = RowScan::new(self.context, self.tenant, &timed, ProfileIds::Ambiguous);
-        let blocks = restricted(&self.job.blocks_of_day, &(first.clone()..=last.clone()));
+        let blocks = restricted_to_services(&self.job.blocks_of_day, &(first.clone()..=last.clone()));
         let options = FoldOptions { kind, range: day, window: day, ends_now: false };
-        let sums = Box::pin(scan.fold_blocks(&blocks, options, sums)).await?;
-        complete(scan.reads.finish(self.context))?;
-        Ok(Some(sums))
+        complete(self.scanner.fold(blocks, &timed, options, sums).await?).map(Some)
     }
 }
 

@@ -12,6 +12,8 @@ mod version1;
 use std::ops::Range;
 use std::sync::Arc;
 
+use flamestore_block::read::{BlockCache, BlockDamage};
+use flamestore_block::tables::{Columns, TableFolder, joined};
 use flamestore_flamegraph::minutes::{StepValues, cut_loads};
 use flamestore_flamegraph::summary::{CodeTable, LoadRow, Section, SectionScope, SummaryFile};
 use flamestore_model::{Fault, TenantId};
@@ -24,13 +26,8 @@ use minutes::EncodedMinutes;
 pub use totals::EncodedTotals;
 pub use trees::EncodedTrees;
 
+use crate::info::{SummaryInfo, SummaryMeta, has_function_ids, summary_folder};
 use crate::layout::{SummaryTable, Table};
-use crate::meta::Meta;
-use crate::read::cache::{CachedItem, Entry, Key};
-use crate::read::columns::Columns;
-use crate::read::pieces::joined;
-use crate::read::{Block, BlockCache, BlockDamage};
-use crate::summary::{SummaryInfo, SummaryMeta, has_function_ids, summary_folder};
 
 /// Number of sections whose loads are decoded at once. Their rows fit into the cache of a core.
 const DECODED_SECTIONS: usize = 32;
@@ -38,8 +35,7 @@ const DECODED_SECTIONS: usize = 32;
 /// It is cheap to clone.
 #[derive(Debug, Clone)]
 pub struct SummaryReader {
-    /// A block without datasets that has the files.
-    files: Block,
+    files: TableFolder,
     version: u32,
 }
 
@@ -52,10 +48,6 @@ pub struct EncodedLoads {
     minutes: Option<EncodedMinutes>,
 }
 
-fn wrong_entry() -> Fault {
-    Fault::internal("block cache: the entry of a summary has another type")
-}
-
 impl SummaryReader {
     pub async fn open(
         bucket: Bucket,
@@ -63,42 +55,37 @@ impl SummaryReader {
         info: &SummaryInfo,
         cache: Arc<BlockCache>,
     ) -> Result<Self, Fault> {
-        let load = Box::pin(async {
-            let SummaryMeta { files, .. } =
-                SummaryMeta::read(&bucket, &summary_folder(tenant, info.period, info.ulid)).await?;
-            Ok(Entry::Meta(Arc::new(Meta { ulid: info.ulid, tenant: tenant.to_string(), files, ..Meta::default() })))
+        let list = Box::pin(async {
+            let meta = SummaryMeta::read(&bucket, &summary_folder(tenant, info.period, info.ulid)).await?;
+            Ok(meta.files)
         });
-        let key = Key { tenant: tenant.clone(), block: info.ulid, item: CachedItem::Meta };
-        let Entry::Meta(meta) = cache.get(bucket.account(), key, load).await? else { return Err(wrong_entry()) };
-        let files = Block { folder: info.period.folder(), ..Block::open(bucket, tenant.clone(), meta, cache)? };
+        let files = TableFolder::open(bucket.clone(), tenant, info.period.folder(), info.ulid, cache, list).await?;
         Ok(SummaryReader { files, version: info.version })
     }
 
     /// Verifies every checksum, and adds the damage to `damages`. Fails only if the bucket fails.
     pub async fn verify(&self, damages: &mut Vec<BlockDamage>) -> Result<(), Fault> {
-        for file in &self.files.meta.files {
-            Box::pin(self.files.verify_bytes(file, damages, &|_| {})).await?;
-        }
-        Ok(())
+        self.files.verify(damages).await
     }
 
     /// Loads the footer of a file, so that its rows cost one round trip. An error occurs again when they are read.
     pub async fn open_ahead(&self, scope: SectionScope, file: SummaryFile) {
         let tables = match file {
             SummaryFile::Meta => Vec::new(),
-            SummaryFile::Sections => vec![Table::Summary(scope, SummaryTable::Services)],
-            SummaryFile::Load => vec![Table::Summary(scope, SummaryTable::Load)],
+            SummaryFile::Sections => vec![Table(scope, SummaryTable::Services)],
+            SummaryFile::Load => vec![Table(scope, SummaryTable::Load)],
             SummaryFile::Minutes => vec![Table::MINUTES],
             SummaryFile::Tree => vec![Table::TREE, Table::TREE_NAMES],
-            SummaryFile::Code(table) => vec![Table::Summary(scope, table_of(table))],
+            SummaryFile::Code(table) => vec![Table(scope, table_of(table))],
         };
-        self.files.open_ahead(tables).await;
+        let files = tables.into_iter().map(Table::file).collect();
+        self.files.open_ahead(files).await;
     }
 
     /// Fetches the load of some sections, which must have the same scope and be in their stored order.
     pub async fn loads(&self, sections: Vec<Section>) -> Result<EncodedLoads, Fault> {
         let rows: Vec<_> = sections.iter().map(|section| section.load.clone()).collect();
-        let columns = self.columns(Table::Summary(scope_of(&sections), SummaryTable::Load), &[], &rows).await?;
+        let columns = self.columns(Table(scope_of(&sections), SummaryTable::Load), &[], &rows).await?;
         Ok(EncodedLoads { columns, sections, is_version1: self.is_version1(), minutes: None })
     }
 
@@ -115,7 +102,7 @@ impl SummaryReader {
 
     /// Returns the first row of each row group of a file.
     pub async fn row_groups(&self, scope: SectionScope, table: CodeTable) -> Result<Vec<u64>, Fault> {
-        Ok(self.files.open_file(Table::Summary(scope, table_of(table))).await?.footer.group_rows.to_vec())
+        self.files.row_groups(Table(scope, table_of(table)).file()).await
     }
 
     fn has_function_ids(&self, sections: &[Section]) -> bool {
@@ -126,7 +113,7 @@ impl SummaryReader {
     /// Fetches some columns of the functions of sections.
     async fn function_columns(&self, paths: &[&str], sections: &[Section]) -> Result<Columns, Fault> {
         let rows = joined(sections.iter().map(|section| section.functions.clone()));
-        Box::pin(self.files.columns(Table::Summary(scope_of(sections), SummaryTable::Functions), paths, &rows)).await
+        Box::pin(self.files.columns(Table(scope_of(sections), SummaryTable::Functions).file(), paths, &rows)).await
     }
 
     fn is_version1(&self) -> bool {
@@ -137,7 +124,7 @@ impl SummaryReader {
     async fn columns(&self, table: Table, skipped: &[&str], rows: &[Range<u64>]) -> Result<Columns, Fault> {
         let mut paths: Vec<&str> = table.columns().iter().skip(2).map(|column| column.path).collect();
         paths.retain(|path| !skipped.contains(path) && (!self.is_version1() || version1::has_column(table, path)));
-        Box::pin(self.files.columns(table, &paths, rows)).await
+        Box::pin(self.files.columns(table.file(), &paths, rows)).await
     }
 }
 

@@ -1,18 +1,8 @@
 //! Opens the summaries of an index for a query, and finds the profiles that they do not have.
 
-mod build;
-mod copy;
-mod details;
-mod groups;
-mod inputs;
-mod sizes;
-mod sums;
-
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use flamestore_block::read::SummaryReader;
-use flamestore_block::summary::{ListedSummary, SUMMARY_VERSION, SummaryInfo};
 use flamestore_block::{BlockCache, Hidden};
 use flamestore_contract::{
     AmountDecoder, Answer, CodeDecoder, DeletedProfiles, FoundSummary, HourDecoder, LoadDecoder, Reader, SummaryFiles,
@@ -27,33 +17,39 @@ use flamestore_model::{Fault, ProfileType, Reads, Select, TenantId, TimeRange, T
 use flamestore_objstore::{Account, Bucket};
 use flamestore_stacks::native::UsedTables;
 
-pub use build::{ServiceOutcomes, SummaryJob};
+use crate::info::{ListedSummary, SUMMARY_VERSION, SummaryInfo};
+use crate::read::SummaryReader;
 
-use crate::naming::QueryTables;
-use crate::observe::ReadObserver;
-use crate::read_context::{ReadContext, SnapshotReader};
-use crate::snapshot::ReadSnapshot;
+/// What summaries need from the process that reads them.
+#[async_trait]
+pub trait SummaryHost: Send + Sync {
+    /// Returns whether the names that came from these lookup tables are still valid.
+    async fn has_current_names(&self, used: &UsedTables) -> bool;
+    /// Counts an object that is damaged or missing.
+    fn unreadable(&self, fault: &Fault);
+}
 
-struct StoredSummary {
+/// The summaries of a tenant, for one query or one job.
+pub struct SummaryStore {
+    pub tenant: TenantId,
+    pub bucket: Bucket,
+    pub cache: Arc<BlockCache>,
+    pub host: Arc<dyn SummaryHost>,
+}
+
+pub(crate) struct StoredSummary {
     tenant: TenantId,
-    info: SummaryInfo,
+    pub(crate) info: SummaryInfo,
     bucket: Bucket,
     account: Arc<Account>,
     cache: Arc<BlockCache>,
-    tables: Arc<QueryTables>,
-    observer: Arc<dyn ReadObserver>,
+    host: Arc<dyn SummaryHost>,
 }
 
-impl ReadContext {
-    /// Returns a reader of some heads and blocks.
-    pub fn reader(&self, snapshot: ReadSnapshot) -> impl Reader + '_ {
-        SnapshotReader(self, snapshot)
-    }
-
+impl SummaryStore {
     /// Implements [`Reader::summaries`]. `unlisted` reads the profiles that the index of `listed` does not know.
-    pub async fn summaries(
+    pub async fn find(
         &self,
-        tenant: &TenantId,
         mut listed: Vec<ListedSummary>,
         unlisted: &dyn Reader,
         select: Option<&Select>,
@@ -64,7 +60,9 @@ impl ReadContext {
             let select = Select { range, ..select.clone() };
             let group_by = Some(vec![SERVICE_NAME.to_owned()]);
             late = rest.add(
-                unlisted.points(tenant, &TreeQuery { group_by, uncached: true, ..TreeQuery::whole(select) }).await?,
+                unlisted
+                    .points(&self.tenant, &TreeQuery { group_by, uncached: true, ..TreeQuery::whole(select) })
+                    .await?,
             );
         }
         for series in late {
@@ -76,7 +74,6 @@ impl ReadContext {
                 }
             }
         }
-        let tables = QueryTables::new(self.naming.clone(), tenant.clone());
         let found = |ListedSummary { info, hidden, evicted_until_nanos }| FoundSummary {
             id: info.ulid.0,
             window: info.window(),
@@ -89,19 +86,18 @@ impl ReadContext {
             deleted: hidden.into_iter().map(|Hidden { selector, range }| DeletedProfiles { selector, range }).collect(),
             evicted_until_nanos,
             backfilled: info.backfilled.clone(),
-            files: (!info.is_empty).then(|| Arc::new(self.stored_summary(tenant, info, &tables)) as _),
+            files: (!info.is_empty).then(|| Arc::new(self.stored_summary(info)) as _),
         };
         Ok(rest.map(|()| listed.into_iter().map(found).collect()))
     }
 
-    fn stored_summary(&self, tenant: &TenantId, info: SummaryInfo, tables: &Arc<QueryTables>) -> StoredSummary {
-        let tenant = tenant.clone();
-        let tables = tables.clone();
+    pub(crate) fn stored_summary(&self, info: SummaryInfo) -> StoredSummary {
+        let tenant = self.tenant.clone();
         let account = self.bucket.open_account();
         let bucket = self.bucket.on(account.clone());
         let cache = self.cache.clone();
-        let observer = self.observer.clone();
-        StoredSummary { tenant, info, bucket, account, cache, tables, observer }
+        let host = self.host.clone();
+        StoredSummary { tenant, info, bucket, account, cache, host }
     }
 }
 
@@ -117,11 +113,11 @@ impl StoredSummary {
     /// Returns a function that logs and counts damage.
     fn reporter(&self) -> impl FnOnce(&Fault) + Send + use<> {
         let tenant = self.tenant.clone();
-        let observer = self.observer.clone();
+        let host = self.host.clone();
         move |fault: &Fault| {
             if fault.is_data_loss() {
                 tracing::warn!(%tenant, %fault, "a summary cannot be read: the samples are read instead");
-                observer.unreadable(&tenant, fault);
+                host.unreadable(fault);
             }
         }
     }
@@ -196,7 +192,7 @@ impl SummaryFiles for StoredSummary {
     }
 
     async fn has_current_names(&self, section: &Section) -> bool {
-        self.tables.are_current(&UsedTables::parse(&section.symbol_tables)).await
+        self.host.has_current_names(&UsedTables::parse(&section.symbol_tables)).await
     }
 
     fn reads(&self) -> Reads {

@@ -4,13 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use flamestore_block::Hidden;
-use flamestore_block::summary::{ListedSummary, SummaryInfo};
 use flamestore_contract::{DeletedPart, SharedLabels, SummaryFiles};
 use flamestore_flamegraph::summary::Section;
 use flamestore_model::Fault;
 
-use super::StoredSummary;
-use super::build::{ServiceOutcomes, SummaryJob};
+use super::{ServiceOutcomes, SummaryJob};
+use crate::info::{ListedSummary, SummaryInfo};
+use crate::stored::StoredSummary;
 
 /// A day has about twice the functions of an hour, with their hours, and its groups have them several times.
 const ROWS_PER_FUNCTION: u64 = 11;

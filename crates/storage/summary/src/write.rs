@@ -1,8 +1,15 @@
 //! Writes the files of a summary, section by section.
 
+mod code_sums;
+mod function_hours;
+mod minutes;
+mod trees;
+
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use flamestore_block::meta::META_FILE;
+use flamestore_block::tables::{Encoded, Group, TableWriter, put_file};
 use flamestore_flamegraph::OrderedTree;
 use flamestore_flamegraph::minutes::MinuteRows;
 use flamestore_flamegraph::summary::{CodeRow, LoadRow, SectionScope, TreeRows};
@@ -12,15 +19,14 @@ use flamestore_model::{Fault, Hole, TenantId, TimeRange};
 use flamestore_objstore::{Bucket, sealed};
 use parquet::data_type::ByteArray;
 
-use super::code_sums::CodeSums;
-use super::function_hours::HourWriter;
-use super::minutes::{MinuteWriter, MinutesByService};
-use super::trees::TreeWriter;
-use super::{SUMMARY_VERSION, SummaryInfo, SummaryMeta, has_function_ids, summary_folder};
-use crate::layout::{Packing, SummaryTable, Table};
-use crate::meta::META_FILE;
-use crate::upload::put_file;
-use crate::write::table::{EncodeOptions, Encoded, Group, TableWriter};
+pub use code_sums::CodeSums;
+use function_hours::HourWriter;
+use minutes::MinuteWriter;
+pub use minutes::MinutesByService;
+use trees::TreeWriter;
+
+use crate::info::{SUMMARY_VERSION, SummaryInfo, SummaryMeta, has_function_ids, summary_folder};
+use crate::layout::{SummaryTable, Table};
 
 /// A [`Section`](flamestore_flamegraph::summary::Section) with its rows.
 #[derive(Debug, Default)]
@@ -57,7 +63,7 @@ impl SectionInput {
 }
 
 pub struct SummaryWriter {
-    options: EncodeOptions,
+    spill: Scratch,
     services: Files,
     /// `None` until a service has groups.
     groups: Option<Files>,
@@ -93,10 +99,9 @@ pub struct WrittenSummary {
 
 impl SummaryWriter {
     pub fn new(spill: &Scratch) -> Result<Self, Fault> {
-        let options = EncodeOptions { version: 1, packing: Packing::Dense, spill: Some(spill.clone()) };
-        let services = Files::new(SectionScope::Service, &options)?;
+        let services = Files::new(SectionScope::Service, spill)?;
         Ok(SummaryWriter {
-            options,
+            spill: spill.clone(),
             services,
             groups: None,
             minutes: None,
@@ -116,7 +121,7 @@ impl SummaryWriter {
         match &mut self.minutes {
             _ if services.is_empty() => Ok(BTreeMap::new()),
             Some(writer) => writer.add(profile_type, services),
-            None => self.minutes.insert(MinuteWriter::new(&self.options)?).add(profile_type, services),
+            None => self.minutes.insert(MinuteWriter::new(&self.spill)?).add(profile_type, services),
         }
     }
 
@@ -129,7 +134,7 @@ impl SummaryWriter {
         for (at, group) in section.groups.iter().enumerate() {
             let files = match &mut self.groups {
                 Some(files) => files,
-                None => self.groups.insert(Files::new(SectionScope::Group, &self.options)?),
+                None => self.groups.insert(Files::new(SectionScope::Group, &self.spill)?),
             };
             files.add(
                 &key,
@@ -141,13 +146,13 @@ impl SummaryWriter {
         let tree = match (&section.tree, &mut self.trees) {
             (None, _) => None,
             (Some(tree), Some(writer)) => Some(writer.add(&key, tree)?),
-            (Some(tree), None) => Some(self.trees.insert(TreeWriter::new(&self.options)?).add(&key, tree)?),
+            (Some(tree), None) => Some(self.trees.insert(TreeWriter::new(&self.spill)?).add(&key, tree)?),
         };
         let functions = &section.functions;
         let first_function_hour = match &mut self.function_hours {
             _ if !functions.has_hours() => None,
             Some(writer) => Some(writer.add(&key, functions)?),
-            None => Some(self.function_hours.insert(HourWriter::new(&self.options)?).add(&key, functions)?),
+            None => Some(self.function_hours.insert(HourWriter::new(&self.spill)?).add(&key, functions)?),
         };
         self.services.add(&key, section, DetailRows { minutes: section.minutes, tree, first_function_hour }, has_ids)
     }
@@ -157,7 +162,7 @@ impl SummaryWriter {
         let mut files = Vec::new();
         for Files { scope, services, load, functions, libraries } in [self.services].into_iter().chain(self.groups) {
             for (table, writer) in SummaryTable::ALL.into_iter().zip([services, load, functions, libraries]) {
-                files.push((Table::Summary(scope, table).file(), writer.finish()?));
+                files.push((Table(scope, table).file(), writer.finish()?));
             }
         }
         if let Some(minutes) = self.minutes {
@@ -172,8 +177,8 @@ impl SummaryWriter {
 }
 
 impl Files {
-    fn new(scope: SectionScope, options: &EncodeOptions) -> Result<Self, Fault> {
-        let writer = |table| TableWriter::new(Table::Summary(scope, table), options);
+    fn new(scope: SectionScope, spill: &Scratch) -> Result<Self, Fault> {
+        let writer = |table| Table(scope, table).writer(spill);
         Ok(Files {
             scope,
             services: writer(SummaryTable::Services)?,
@@ -250,13 +255,13 @@ impl Files {
 }
 
 /// Rounds to 33 significant bits, or ten digits. The others would be half of the bytes of the load.
-pub(super) fn without_noise(amount: f64) -> f64 {
+fn without_noise(amount: f64) -> f64 {
     const DROPPED_BITS: u32 = 20;
     f64::from_bits((amount.to_bits() + (1 << (DROPPED_BITS - 1))) >> DROPPED_BITS << DROPPED_BITS)
 }
 
 /// Begins a row with its service and profile type.
-pub(super) fn next_row<'a>(table: &'a mut TableWriter, key: &[ByteArray; 2]) -> Result<&'a mut Group, Fault> {
+fn next_row<'a>(table: &'a mut TableWriter, key: &[ByteArray; 2]) -> Result<&'a mut Group, Fault> {
     let row = table.next_row()?;
     key.iter().enumerate().for_each(|(column, text)| row.text(column, text));
     Ok(row)

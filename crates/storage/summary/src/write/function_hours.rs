@@ -1,13 +1,14 @@
 //! Writes function_hours.parquet of a day.
 
+use flamestore_block::tables::TableWriter;
 use flamestore_flamegraph::summary::FunctionHour;
+use flamestore_memory::Scratch;
 use flamestore_model::Fault;
 use parquet::data_type::ByteArray;
 
 use super::code_sums::CodeSums;
-use super::write::{next_row, without_noise};
+use super::{next_row, without_noise};
 use crate::layout::Table;
-use crate::write::table::{EncodeOptions, TableWriter};
 
 pub(super) struct HourWriter {
     pub(super) table: TableWriter,
@@ -15,8 +16,8 @@ pub(super) struct HourWriter {
 }
 
 impl HourWriter {
-    pub(super) fn new(options: &EncodeOptions) -> Result<Self, Fault> {
-        Ok(HourWriter { table: TableWriter::new(Table::FUNCTION_HOURS, options)?, rows: 0 })
+    pub(super) fn new(spill: &Scratch) -> Result<Self, Fault> {
+        Ok(HourWriter { table: Table::FUNCTION_HOURS.writer(spill)?, rows: 0 })
     }
 
     /// Returns the first row of the section.

@@ -2,15 +2,13 @@
 
 use std::slice;
 
+use flamestore_block::tables::{Checked, Columns, MAX_TEXT_BYTES, corrupt, read_parents};
 use flamestore_flamegraph::OrderedTree;
 use flamestore_flamegraph::summary::TreeRows;
 use flamestore_model::Fault;
 
 use super::SummaryReader;
 use crate::layout::Table;
-use crate::read::columns::{Checked, Columns};
-use crate::read::symbols::{MAX_TEXT_BYTES, read_parents};
-use crate::refusal::corrupt;
 
 /// Fetched rows of trees.
 pub struct EncodedTrees {
@@ -25,8 +23,8 @@ impl SummaryReader {
         let (nodes, names): (Vec<_>, Vec<_>) =
             trees.iter().map(|rows| (rows.nodes.clone(), rows.names.clone())).unzip();
         let (nodes, names) = futures::try_join!(
-            Box::pin(self.files.columns(Table::TREE, &["parent_delta", "name_id", "value"], &nodes)),
-            Box::pin(self.files.columns(Table::TREE_NAMES, &["name"], &names))
+            Box::pin(self.files.columns(Table::TREE.file(), &["parent_delta", "name_id", "value"], &nodes)),
+            Box::pin(self.files.columns(Table::TREE_NAMES.file(), &["name"], &names))
         )?;
         Ok(EncodedTrees { nodes, names, trees })
     }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
+use flamestore_block::tables::{Checked, Columns, Decoded, corrupt, joined};
 use flamestore_flamegraph::minutes::{HOURS_OF_DAY, HourSums, Level, MINUTES_OF_HOUR, MinuteProfile, StepValues};
 use flamestore_flamegraph::summary::Section;
 use flamestore_model::Fault;
@@ -10,9 +11,6 @@ use flamestore_model::time::{DAY_NANOS, MINUTE_NANOS};
 
 use super::SummaryReader;
 use crate::layout::{LEVELS, PROFILES, Table};
-use crate::read::columns::{Checked, Columns, Decoded};
-use crate::read::pieces::joined;
-use crate::refusal::corrupt;
 
 /// Number of minutes of sections that are decoded at once.
 const DECODED_RUNS: usize = 64;
@@ -72,7 +70,7 @@ impl SummaryReader {
         };
         let paths = [&sums[..], if has_parts_of_minutes(&cuts) { list } else { &[] }].concat();
         let rows = joined(runs.iter().map(|run| run.rows.clone()));
-        let columns = Box::pin(self.files.columns(Table::MINUTES, &paths, &rows)).await?;
+        let columns = Box::pin(self.files.columns(Table::MINUTES.file(), &paths, &rows)).await?;
         Ok(EncodedMinutes { columns, runs, cuts, values })
     }
 }

@@ -3,12 +3,12 @@
 use std::ops::Range;
 use std::slice;
 
+use flamestore_block::tables::Columns;
 use flamestore_flamegraph::summary::{FunctionHour, Section};
 use flamestore_model::Fault;
 
 use super::SummaryReader;
 use crate::layout::Table;
-use crate::read::columns::Columns;
 
 const ROWS: u64 = FunctionHour::ROWS as u64;
 
@@ -28,7 +28,8 @@ impl SummaryReader {
         };
         let rows = Vec::from_iter(sections.iter().map(rows_of));
         let stored = Vec::from_iter(rows.iter().filter(|rows| !rows.is_empty()).cloned());
-        let columns = Box::pin(self.files.columns(Table::FUNCTION_HOURS, &["total", "extra_share"], &stored)).await?;
+        let columns =
+            Box::pin(self.files.columns(Table::FUNCTION_HOURS.file(), &["total", "extra_share"], &stored)).await?;
         Ok(EncodedHours { columns, rows })
     }
 }

@@ -3,6 +3,7 @@
 use std::ops::Range;
 use std::slice;
 
+use flamestore_block::tables::{Checked, Columns, TextCursor, corrupt};
 use flamestore_flamegraph::CodeCost;
 use flamestore_flamegraph::summary::{CodeAmount, CodeRow, CodeTable, CodeValues, CodeVisitor, Section};
 use flamestore_model::Fault;
@@ -10,9 +11,6 @@ use flamestore_model::frame::CodeKind;
 
 use super::{SummaryReader, scope_of, table_of, version1};
 use crate::layout::Table;
-use crate::read::columns::{Checked, Columns};
-use crate::read::texts::TextCursor;
-use crate::refusal::corrupt;
 
 /// Maximum number of rows that are decoded at once. They fit into the first cache of a core.
 const DECODED_ROWS: u64 = 256;
@@ -51,7 +49,7 @@ impl SummaryReader {
             CodeValues::Totals => &["function_id", "self", "self_amount", "library", "kind"],
         };
         let rows: Vec<_> = sections.iter().map(|section| section.rows(table)).collect();
-        let columns = self.columns(Table::Summary(scope_of(&sections), table_of(table)), skipped, &rows).await?;
+        let columns = self.columns(Table(scope_of(&sections), table_of(table)), skipped, &rows).await?;
         Ok(EncodedCode { columns, table, sections, is_version1: self.is_version1(), values })
     }
 }

@@ -2,13 +2,11 @@
 
 use std::slice;
 
+use flamestore_block::tables::{Checked, Columns, TextFilter, joined};
 use flamestore_flamegraph::summary::{CodeAmount, CodeTable, CodeValues, FunctionTotal, LibraryFilter, Section};
 use flamestore_model::Fault;
 
 use super::{EncodedCode, SummaryReader};
-use crate::read::columns::{Checked, Columns};
-use crate::read::pieces::joined;
-use crate::read::texts::TextFilter;
 
 /// Fetched rows of functions.
 pub struct EncodedTotals {

@@ -1,11 +1,16 @@
 //! The files of a summary, and their columns after `service_name`.
 
+use flamestore_block::tables::Encode::{Delta, Dictionary, Plain};
+use flamestore_block::tables::{Column, Encode, TableLayout, TableWriter, bulk, column, sums};
 use flamestore_flamegraph::summary::SectionScope;
+use flamestore_memory::Scratch;
+use flamestore_model::Fault;
 
-use super::Encode::{Delta, Dictionary, Plain};
-use super::{Column, Encode, bulk, column, sums};
+/// A file of a summary.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Table(pub(crate) SectionScope, pub(crate) SummaryTable);
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum SummaryTable {
     Services,
     Load,
@@ -68,12 +73,40 @@ const MINUTE_PAGE_ROWS: usize = 2 << 10;
 /// A tree has a few thousand names.
 const NAME_PAGE_ROWS: usize = 2 << 10;
 
+impl Table {
+    pub(crate) const TREE: Table = Table(SectionScope::Service, SummaryTable::Tree);
+    pub(crate) const TREE_NAMES: Table = Table(SectionScope::Service, SummaryTable::TreeNames);
+    pub(crate) const FUNCTION_HOURS: Table = Table(SectionScope::Service, SummaryTable::FunctionHours);
+    /// It has the rows of both scopes.
+    pub(crate) const MINUTES: Table = Table(SectionScope::Service, SummaryTable::Minutes);
+
+    pub(crate) const fn file(self) -> &'static str {
+        self.1.file(self.0)
+    }
+
+    /// All columns, in the order of the schema.
+    pub(crate) fn columns(self) -> Vec<Column> {
+        std::iter::once(column("service_name", Dictionary)).chain(self.1.columns()).collect()
+    }
+
+    pub(crate) fn writer(self, spill: &Scratch) -> Result<TableWriter, Fault> {
+        let Table(_, table) = self;
+        let layout = TableLayout {
+            file: self.file(),
+            schema: format!("message summary {{ required binary service_name (STRING); {} }}", table.schema()),
+            columns: self.columns(),
+            sorted_by: if table == SummaryTable::Minutes { &[1] } else { &[1, 0] },
+        };
+        TableWriter::dense(layout, spill)
+    }
+}
+
 impl SummaryTable {
     /// Those that each scope has.
     pub(crate) const ALL: [SummaryTable; 4] =
         [SummaryTable::Services, SummaryTable::Load, SummaryTable::Functions, SummaryTable::Libraries];
 
-    pub(super) const fn file(self, scope: SectionScope) -> &'static str {
+    const fn file(self, scope: SectionScope) -> &'static str {
         match (scope, self) {
             (SectionScope::Service, SummaryTable::Services) => "services.parquet",
             (SectionScope::Service, SummaryTable::Load) => "load.parquet",
@@ -148,12 +181,12 @@ impl SummaryTable {
         }
     }
 
-    pub(super) fn columns(self) -> Vec<Column> {
+    fn columns(self) -> Vec<Column> {
         let of_field = |&(path, _, encode): &(&'static str, Kind, Encode)| match (self, encode) {
             (SummaryTable::Minutes, Plain) => bulk(path, encode, 3).with_pages(MINUTE_PAGE_ROWS),
             (SummaryTable::Tree | SummaryTable::FunctionHours, Plain) => sums(path, encode, 3),
             (SummaryTable::TreeNames, Plain) => bulk(path, encode, 3).with_pages(NAME_PAGE_ROWS),
-            _ => Column { statistics: false, ..column(path, encode) },
+            _ => column(path, encode).without_statistics(),
         };
         let mut fields = self.fields().to_vec();
         if self == SummaryTable::Minutes {
@@ -162,7 +195,7 @@ impl SummaryTable {
         fields.iter().map(of_field).collect()
     }
 
-    pub(super) fn schema(self) -> String {
+    fn schema(self) -> String {
         let field = |(name, (kind, annotation), _): &(&str, Kind, _)| format!("required {kind} {name} {annotation};");
         let lists = if self == SummaryTable::Minutes { LISTS } else { "" };
         self.fields().iter().map(field).collect::<String>() + lists

@@ -4,6 +4,7 @@ use std::ops::Range;
 use std::slice;
 use std::sync::Arc;
 
+use flamestore_block::tables::{Checked, DecodedKey, joined};
 use flamestore_flamegraph::minutes::MinuteRows;
 use flamestore_flamegraph::summary::{NeedsLabels, Section, SectionScope, TreeRows};
 use flamestore_model::marks::Mark;
@@ -11,11 +12,8 @@ use flamestore_model::{AskedType, Fault, ProfileType, TimeRange};
 use flamestore_tasks::try_blocking;
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::{SummaryReader, version1, wrong_entry};
+use super::{SummaryReader, version1};
 use crate::layout::{SummaryTable, Table};
-use crate::read::cache::{CachedItem, Entry, Key};
-use crate::read::columns::Checked;
-use crate::read::pieces::joined;
 
 /// The columns that tell where the rows of each section are.
 const PLACES: [&str; 4] = ["profile_type", "load_rows", "function_rows", "library_rows"];
@@ -25,6 +23,15 @@ const MINUTE_ROWS: [&str; 3] = ["first_minute_row", "minute_stride", "minute_gro
 const TREE_ROWS: [&str; 4] = ["first_tree_row", "tree_rows", "first_tree_name", "tree_names"];
 const FUNCTION_HOUR_ROW: &str = "first_function_hour_row";
 const LABELS: &str = "labels";
+
+/// The cache entry with the sections of all services, whose labels are empty.
+const WITHOUT_LABELS: DecodedKey = DecodedKey { name: "sections without labels", variant: None };
+
+/// The cache entry with the sections of a profile type, or else of all types.
+fn cache_key(scope: SectionScope, of_type: Option<&ProfileType>) -> DecodedKey {
+    let variant = of_type.map(|asked| xxh3_64(asked.to_string().as_bytes()));
+    DecodedKey { name: Table(scope, SummaryTable::Services).file(), variant }
+}
 
 /// A section without its details.
 struct Place {
@@ -47,25 +54,23 @@ impl SummaryReader {
         scope: SectionScope,
         of_type: Option<&ProfileType>,
     ) -> Result<Arc<[Section]>, Fault> {
-        let files = &self.files;
-        if scope == SectionScope::Group && files.meta.file(Table::Summary(scope, SummaryTable::Services)).is_err() {
+        if scope == SectionScope::Group && !self.files.has(Table(scope, SummaryTable::Services).file()) {
             return Ok(Arc::default());
         }
-        let item = CachedItem::Sections(scope, of_type.map(|asked| xxh3_64(asked.to_string().as_bytes())));
-        self.cached_sections(item, scope, of_type).await
+        self.cached_sections(cache_key(scope, of_type), scope, of_type).await
     }
 
     /// Returns the sections of all services and types. Labels that are not needed stay empty.
     pub async fn sections_with_some_labels(&self, needs_labels: &NeedsLabels<'_>) -> Result<Arc<[Section]>, Fault> {
         let scope = SectionScope::Service;
-        let listed = self.cached_sections(CachedItem::SectionsWithoutLabels, scope, None).await?;
+        let listed = self.cached_sections(WITHOUT_LABELS, scope, None).await?;
         let needed = listed.iter().zip(0..).filter(|(section, _)| needs_labels(section));
         let rows = joined(needed.map(|(_, row)| row..row + 1));
         if rows.is_empty() {
             return Ok(listed);
         }
-        let table = Table::Summary(scope, SummaryTable::Services);
-        let columns = Box::pin(self.files.columns(table, &[LABELS], &rows)).await?;
+        let table = Table(scope, SummaryTable::Services);
+        let columns = Box::pin(self.files.columns(table.file(), &[LABELS], &rows)).await?;
         try_blocking(move || {
             let mut sections = listed.to_vec();
             let labels = texts(&columns.check()?, LABELS, &rows)?;
@@ -79,26 +84,18 @@ impl SummaryReader {
 
     async fn cached_sections(
         &self,
-        item: CachedItem,
+        key: DecodedKey,
         scope: SectionScope,
         of_type: Option<&ProfileType>,
     ) -> Result<Arc<[Section]>, Fault> {
-        let files = &self.files;
-        let has_labels = item != CachedItem::SectionsWithoutLabels;
-        let key = Key { tenant: files.tenant.clone(), block: files.meta.ulid, item };
-        let load =
-            Box::pin(async { Ok(Entry::Sections(self.read_sections(scope, of_type, has_labels).await?.into())) });
-        match files.cache.get(files.account(), key, load).await? {
-            Entry::Sections(sections) => Ok(sections),
-            _ => Err(wrong_entry()),
-        }
+        let has_labels = key != WITHOUT_LABELS;
+        let read = Box::pin(async { self.read_sections(scope, of_type, has_labels).await.map(Arc::<[Section]>::from) });
+        self.files.decoded(key, read, |sections| sections.iter().map(Section::bytes).sum()).await
     }
 
     /// A request that has looked for its profile type has read the sections of all types.
     fn among_cached_sections(&self, scope: SectionScope, of_type: &ProfileType) -> Option<Vec<Section>> {
-        let files = &self.files;
-        let key = Key { tenant: files.tenant.clone(), block: files.meta.ulid, item: CachedItem::Sections(scope, None) };
-        let Entry::Sections(all) = files.cache.look(None, &key)? else { return None };
+        let all: Arc<[Section]> = self.files.cached(cache_key(scope, None))?;
         let asked = AskedType::new(of_type);
         let by_type = all.chunk_by(|a, b| a.profile_type == b.profile_type);
         Some(
@@ -115,9 +112,9 @@ impl SummaryReader {
         if let Some(sections) = of_type.and_then(|asked| self.among_cached_sections(scope, asked)) {
             return Ok(sections);
         }
-        let table = Table::Summary(scope, SummaryTable::Services);
-        let all = 0..self.files.open_file(table).await?.footer.rows();
-        let columns = Box::pin(self.files.columns(table, &PLACES, slice::from_ref(&all))).await?;
+        let table = Table(scope, SummaryTable::Services);
+        let all = 0..self.files.row_count(table.file()).await?;
+        let columns = Box::pin(self.files.columns(table.file(), &PLACES, slice::from_ref(&all))).await?;
         let asked = of_type.map(AskedType::new);
         let places = try_blocking(move || places(&columns.check()?, all, asked.as_ref())).await?;
 
@@ -126,7 +123,7 @@ impl SummaryReader {
         if has_labels {
             paths.push(LABELS);
         }
-        let columns = Box::pin(self.files.columns(table, &paths, &rows)).await?;
+        let columns = Box::pin(self.files.columns(table.file(), &paths, &rows)).await?;
         let is_version1 = self.is_version1();
         let mut found =
             try_blocking(move || with_details(&columns.check()?, &rows, places, scope, is_version1, has_labels))
@@ -134,9 +131,9 @@ impl SummaryReader {
         if !is_version1 {
             return Ok(found);
         }
-        let table = Table::Summary(scope, SummaryTable::Load);
+        let table = Table(scope, SummaryTable::Load);
         let rows = 0..found.last().map_or(0, |section| section.load.end);
-        let load = Box::pin(self.files.columns(table, &["amount"], slice::from_ref(&rows))).await?;
+        let load = Box::pin(self.files.columns(table.file(), &["amount"], slice::from_ref(&rows))).await?;
         try_blocking(move || version1::set_amounts(&mut found, &load.check()?.f64s("amount", &[rows])?).map(|()| found))
             .await
     }
