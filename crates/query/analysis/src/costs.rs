@@ -17,6 +17,7 @@ use std::cmp::Ordering;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use async_trait::async_trait;
 use flamestore_flamegraph::quantity::read_range;
 use flamestore_model::labels::names::{SERVICE_NAME, SPAN_NAME};
 use flamestore_model::marks::Mark;
@@ -30,7 +31,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::advice::BY_WASTE;
 use crate::session::Session;
-use crate::summaries::plan::Skipped;
+use crate::summaries::execute::{Attempt, execute};
+use crate::summaries::interrupt::Interrupt;
+use crate::summaries::plan::Planner;
 use frames::Frames;
 use parts::{Part, Parts};
 use rows::{ALL_BUCKETS, Rank, Side};
@@ -125,6 +128,44 @@ struct NameSources {
     symbol_tables: BTreeSet<Arc<str>>,
 }
 
+/// Divides the measured costs among the rows of a request.
+struct Dividing<'a> {
+    session: &'a Session,
+    request: Arc<CostsRequest>,
+    measured: &'a Measured,
+    sources: &'a mut NameSources,
+}
+
+#[async_trait]
+impl Attempt for Dividing<'_> {
+    type Output = CostReport;
+
+    async fn run(&mut self, planner: &mut Planner<'_>) -> Result<CostReport, Interrupt> {
+        let session = self.session;
+        let mut frames = Vec::new();
+        if self.request.rows.needs_frames() {
+            for parts in &self.measured.parts {
+                frames.push(Box::pin(session.plan_frames(&self.request, parts.clone(), planner)).await?);
+            }
+        }
+        let mut report = session.add_rows(&self.request, self.measured, &frames).await?;
+        report.estimated_share = estimated_share(&frames, Side::First, report.total);
+        report.earlier_estimated_share =
+            estimated_share(&frames, Side::Earlier, report.earlier_total.unwrap_or_default());
+        let of_range = frames.iter().filter(|it| it.parts.side == Side::First);
+        if of_range.map(|it| it.misplaced_cost).sum::<f64>() > MAX_MISPLACED_SHARE * report.total {
+            report.marks.insert(Mark::ROUGH_DIVISION);
+        }
+        for of_type in &frames {
+            of_type.add_sources(self.sources);
+            if let Some(plan) = &of_type.plan {
+                session.note(&session.limits.tenants[0], &plan.answer())?;
+            }
+        }
+        Ok(report)
+    }
+}
+
 impl Session {
     pub(crate) async fn costs(&self, request: CostsRequest) -> Result<CostReport, Fault> {
         let [report] = self.cost_reports([request]).await?;
@@ -184,53 +225,21 @@ impl Session {
         let mut sources = NameSources::default();
         let mut reports = Vec::new();
         for request in requests {
-            reports.push(Box::pin(self.divide(Arc::new(request.clone()), &measured, &mut sources)).await?);
+            check_merges(&request.rows, &measured.parts)?;
+            let request = Arc::new(request.clone());
+            let dividing = Dividing { session: self, request, measured: &measured, sources: &mut sources };
+            reports.push(execute(self, dividing).await?);
         }
         Ok((reports, sources))
     }
 
-    /// Divides the costs among the rows. Plans again until all summaries of a plan can be used.
-    async fn divide(
-        &self,
-        request: Arc<CostsRequest>,
-        measured: &Measured,
-        sources: &mut NameSources,
-    ) -> Result<CostReport, Fault> {
-        check_merges(&request.rows, &measured.parts)?;
-        let mut skipped = Skipped::default();
-        loop {
-            let mut frames = Vec::new();
-            if request.rows.needs_frames() {
-                for parts in &measured.parts {
-                    frames.push(Box::pin(self.plan_frames(&request, parts.clone(), &mut skipped)).await?);
-                }
-            }
-            let Some(mut report) = self.add_rows(&request, measured, &frames, &mut skipped).await? else { continue };
-            report.estimated_share = estimated_share(&frames, Side::First, report.total);
-            report.earlier_estimated_share =
-                estimated_share(&frames, Side::Earlier, report.earlier_total.unwrap_or_default());
-            let of_range = frames.iter().filter(|it| it.parts.side == Side::First);
-            if of_range.map(|it| it.misplaced_cost).sum::<f64>() > MAX_MISPLACED_SHARE * report.total {
-                report.marks.insert(Mark::ROUGH_DIVISION);
-            }
-            for of_type in &frames {
-                of_type.add_sources(sources);
-                if let Some(plan) = &of_type.plan {
-                    self.note(&self.limits.tenants[0], &plan.answer())?;
-                }
-            }
-            return Ok(report);
-        }
-    }
-
-    /// Runs as many passes as the memory requires. Returns `None` if it has added to `skipped`.
+    /// Runs as many passes as the memory requires.
     async fn add_rows(
         &self,
         request: &Arc<CostsRequest>,
         measured: &Measured,
         frames: &[Frames],
-        skipped: &mut Skipped,
-    ) -> Result<Option<CostReport>, Fault> {
+    ) -> Result<CostReport, Interrupt> {
         let mut report = measured.report.clone();
         let kind = measured.parts.last().map_or(QuantityKind::Rate, |it| QuantityKind::of(&it.wanted.profile_type));
         let mut largest = Vec::new();
@@ -239,8 +248,7 @@ impl Session {
         while !buckets.is_empty() {
             let mut table = Table::new(request.clone(), self.limits.own_code.clone(), self.max_bytes, buckets);
             if request.rows.needs_frames() {
-                let Some(added) = Box::pin(self.add_frames(table, frames, skipped)).await? else { return Ok(None) };
-                table = added;
+                table = Box::pin(self.add_frames(table, frames)).await?;
             } else {
                 table.add_whole(&measured.parts)?;
             }
@@ -262,7 +270,7 @@ impl Session {
         if request.rows.label().is_some_and(|label| label != SPAN_NAME) {
             parts::set_running_times(&mut report, &measured.parts);
         }
-        Ok(Some(report))
+        Ok(report)
     }
 }
 

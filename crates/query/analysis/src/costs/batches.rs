@@ -11,7 +11,8 @@ use futures::StreamExt;
 use super::frames::{Frames, PartSection};
 use super::parts::{Part, Parts};
 use super::rows::{Scales, Side};
-use crate::summaries::plan::{Piece, Skipped};
+use crate::summaries::interrupt::Interrupt;
+use crate::summaries::plan::Piece;
 
 /// Number of batches that are fetched concurrently. Each has about 64 Ki rows.
 pub(super) const PARALLEL_READS: usize = 32;
@@ -41,15 +42,15 @@ struct NeededFile {
     sections: BTreeMap<u64, Stored>,
 }
 
-/// Returns `None` if a summary cannot be read. It is then in `skipped`.
-pub(super) async fn batches(frames: &[Frames], code: CodeTable, skipped: &mut Skipped) -> Option<Vec<Arc<Batch>>> {
+pub(super) async fn batches(frames: &[Frames], code: CodeTable) -> Result<Vec<Arc<Batch>>, Interrupt> {
     let open = |file: NeededFile| async move {
         (file.piece.files.row_groups(file.piece.sections[0].section.scope, code).await, file)
     };
     let mut opened = futures::stream::iter(needed_files(frames, code)).map(open).buffered(PARALLEL_READS);
     let mut batches = Vec::new();
     while let Some((groups, NeededFile { piece, mut sections })) = opened.next().await {
-        for first_row in skipped.unless_read(piece.window, groups)?.iter().rev() {
+        let groups = groups.map_err(|fault| Interrupt::not_fetched(piece.window, &fault))?;
+        for first_row in groups.iter().rev() {
             let sections = Vec::from_iter(sections.split_off(first_row).into_values());
             if let Some(side) = sections.iter().map(|stored| stored.parts.side).min() {
                 batches.push(Batch { number: 0, side, piece: piece.clone(), sections });
@@ -58,7 +59,7 @@ pub(super) async fn batches(frames: &[Frames], code: CodeTable, skipped: &mut Sk
     }
     // The rows of the same services follow each other, so their sums stay in the cache of the CPU.
     batches.sort_by(|a, b| a.sections[0].section.service.cmp(&b.sections[0].section.service));
-    Some(batches.into_iter().zip(0..).map(|(batch, number)| Arc::new(Batch { number, ..batch })).collect())
+    Ok(batches.into_iter().zip(0..).map(|(batch, number)| Arc::new(Batch { number, ..batch })).collect())
 }
 
 fn needed_files(frames: &[Frames], code: CodeTable) -> Vec<NeededFile> {

@@ -21,8 +21,9 @@ use super::{CostsRequest, NameSources};
 use crate::advice::BY_WASTE;
 use crate::origins::with_origins;
 use crate::session::{Session, with_visible_series};
+use crate::summaries::interrupt::Interrupt;
 use crate::summaries::narrowed;
-use crate::summaries::plan::{ChosenSection, Content, Needs, Piece, Plan, Skipped, is_day};
+use crate::summaries::plan::{ChosenSection, Content, Needs, Piece, Plan, Planner, is_day};
 
 /// Maximum number of merges of samples in one read.
 const MERGES_PER_READ: usize = 5_000;
@@ -89,42 +90,36 @@ impl Frames {
 }
 
 impl Session {
-    /// Adds the frames of both ranges. Returns `None` if it has added to `skipped`.
-    pub(super) async fn add_frames(
-        &self,
-        mut table: Table,
-        frames: &[Frames],
-        skipped: &mut Skipped,
-    ) -> Result<Option<Table>, Fault> {
+    /// Adds the frames of both ranges.
+    pub(super) async fn add_frames(&self, mut table: Table, frames: &[Frames]) -> Result<Table, Interrupt> {
         let code = table.choice.code();
         let has_ids = frames.iter().all(|it| is_cpu_time(&it.parts.wanted.profile_type));
-        let Some(stored) = batches(frames, code, skipped).await else { return Ok(None) };
+        let stored = batches(frames, code).await?;
         for side in [Side::First, Side::Earlier] {
             for of_type in frames.iter().filter(|it| it.parts.side == side) {
                 table = self.add_samples(table, of_type).await?;
             }
             let of_side = Vec::from_iter(stored.iter().filter(|batch| batch.side == side).cloned());
-            let added = if table.choice.by == BY_WASTE {
-                add_waste(table, of_side, skipped).await?
+            let mut added = if table.choice.by == BY_WASTE {
+                add_waste(table, of_side).await?
             } else if table.choice.has_all_functions() && has_ids {
-                add_by_ids(table, of_side, skipped).await?
+                add_by_ids(table, of_side).await?
             } else {
-                add_by_names(table, code, of_side, skipped).await?
+                add_by_names(table, code, of_side).await?
             };
-            let Some(mut added) = added else { return Ok(None) };
             table = blocking(move || {
                 added.rows.end_range();
                 added
             })
             .await?;
         }
-        let Some(table) = add_names(table, &stored, skipped).await? else { return Ok(None) };
+        let table = add_names(table, &stored).await?;
         self.note_expired(&table, frames)?;
         if code == CodeTable::Libraries || !table.needs_libraries() {
-            return Ok(Some(table));
+            return Ok(table);
         }
-        let Some(libraries) = batches(frames, CodeTable::Libraries, skipped).await else { return Ok(None) };
-        add_by_names(table, CodeTable::Libraries, libraries, skipped).await
+        let libraries = batches(frames, CodeTable::Libraries).await?;
+        add_by_names(table, CodeTable::Libraries, libraries).await
     }
 
     /// Marks the answer if only expired profiles could make it exact.
@@ -146,9 +141,9 @@ impl Session {
         &self,
         request: &CostsRequest,
         parts: Arc<Parts>,
-        skipped: &mut Skipped,
+        planner: &mut Planner<'_>,
     ) -> Result<Frames, Fault> {
-        let (plan, is_estimate) = self.plan_summaries(request, &parts, skipped).await?;
+        let (plan, is_estimate) = self.plan_summaries(request, &parts, planner).await?;
         let rest = plan.as_ref().map_or(vec![(None, parts.range)], |plan| plan.rest().collect());
         let (merges, mut sources) = self.plan_merges(&parts, rest).await?;
         let mut frames = Frames { parts, plan, merges, scales: Vec::new(), estimated_cost: 0.0, misplaced_cost: 0.0 };
@@ -179,7 +174,7 @@ impl Session {
         &self,
         request: &CostsRequest,
         parts: &Parts,
-        skipped: &mut Skipped,
+        planner: &mut Planner<'_>,
     ) -> Result<(Option<Plan>, bool), Fault> {
         let choice = &request.rows;
         // Summaries have no lines, and a part can have profiles of several tenants.
@@ -199,7 +194,7 @@ impl Session {
         let needs = Needs { select, labels, ..Needs::of(Content::Code(choice.code())) };
 
         let whole = |summary: &FoundSummary, overlap| (overlap == summary.window).then_some(overlap);
-        let mut plan = self.plan(tenant, &needs, skipped, &whole).await?;
+        let mut plan = planner.plan(tenant, &needs, &whole).await?;
         let is_estimate = request.may_estimate && self.needs_estimate(parts, plan.as_ref()).await?;
         if is_estimate {
             // A part of an hour is better taken from its five minutes.
@@ -212,7 +207,7 @@ impl Session {
                 };
                 (overlap == summary.window || !(is_day(summary) || found.iter().any(is_finer))).then_some(overlap)
             };
-            plan = self.plan(tenant, &needs, skipped, &with_ends).await?;
+            plan = planner.plan(tenant, &needs, &with_ends).await?;
         }
         Ok((plan, is_estimate))
     }

@@ -1,20 +1,19 @@
 //! Adds the functions and libraries of summaries to a table.
-//!
-//! Each function returns `None` if it has added to `skipped`, so that the request needs a new plan.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use flamestore_contract::{AmountDecoder, CodeDecoder};
 use flamestore_flamegraph::summary::{CodeAmount, CodeTable, CodeValues};
-use flamestore_model::{Fault, TimeRange};
+use flamestore_model::Fault;
 use flamestore_tasks::blocking;
 use futures::StreamExt;
 
 use super::batches::{Batch, PARALLEL_READS};
 use super::rows::StoredPlace;
 use super::table::Table;
-use crate::summaries::plan::Skipped;
+use crate::summaries::execute::{PieceRead, add_reads};
+use crate::summaries::interrupt::Interrupt;
 
 /// The rows of a section that one name selects. Only the stacks tell how often such functions are together.
 #[derive(Default)]
@@ -38,18 +37,8 @@ impl Namesakes {
     }
 }
 
-/// The summary of a window could not be read, or not be added. The second can also be due to the limits of the request.
-enum Failed {
-    Read(TimeRange, Fault),
-    Add(TimeRange, Fault),
-}
-
 /// Adds all functions without their names.
-pub(super) async fn add_by_ids(
-    mut table: Table,
-    batches: Vec<Arc<Batch>>,
-    skipped: &mut Skipped,
-) -> Result<Option<Table>, Fault> {
+pub(super) async fn add_by_ids(mut table: Table, batches: Vec<Arc<Batch>>) -> Result<Table, Interrupt> {
     let read = |batch: Arc<Batch>| async move { (batch.piece.files.function_amounts(batch.to_read()).await, batch) };
     // One thread adds all batches that have arrived, because its caches and its free memory then serve the next one.
     let mut reads = futures::stream::iter(batches).map(read).buffered(PARALLEL_READS).ready_chunks(PARALLEL_READS);
@@ -57,20 +46,14 @@ pub(super) async fn add_by_ids(
         let add_all = move || {
             for (decode, batch) in arrived {
                 let window = batch.piece.window;
-                let decode = decode.map_err(|fault| Failed::Read(window, fault))?;
-                add_amounts(&mut table, &batch, decode).map_err(|fault| Failed::Add(window, fault))?;
+                let decode = decode.map_err(|fault| Interrupt::not_fetched(window, &fault))?;
+                add_amounts(&mut table, &batch, decode).map_err(|fault| Interrupt::not_added(window, fault))?;
             }
-            Ok(table)
+            Ok::<_, Interrupt>(table)
         };
-        table = match blocking(add_all).await? {
-            Ok(table) => table,
-            Err(Failed::Add(_, fault)) if !fault.is_data_loss() => return Err(fault),
-            Err(Failed::Read(window, fault) | Failed::Add(window, fault)) => {
-                return Ok(skipped.unless_read(window, Err(fault)));
-            }
-        };
+        table = blocking(add_all).await??;
     }
-    Ok(Some(table))
+    Ok(table)
 }
 
 fn add_amounts(table: &mut Table, batch: &Batch, decode: AmountDecoder) -> Result<(), Fault> {
@@ -85,59 +68,38 @@ fn add_amounts(table: &mut Table, batch: &Batch, decode: AmountDecoder) -> Resul
 }
 
 /// Reads the names of the largest functions that were added by their ids.
-pub(super) async fn add_names(
-    mut table: Table,
-    batches: &[Arc<Batch>],
-    skipped: &mut Skipped,
-) -> Result<Option<Table>, Fault> {
+pub(super) async fn add_names(table: Table, batches: &[Arc<Batch>]) -> Result<Table, Interrupt> {
     let mut reads = Vec::new();
     for places in table.rows.places_of_names().chunk_by(|a, b| a.batch == b.batch) {
         let batch = batches[places[0].batch as usize].clone();
         let rows = Vec::from_iter(places.iter().map(|place| batch.first_function_row() + u64::from(place.offset)));
-        reads.push(async move { (batch.names(&rows).await, batch, rows) });
-    }
-    let mut reads = futures::stream::iter(reads).buffered(PARALLEL_READS);
-    while let Some((decode, batch, rows)) = reads.next().await {
         let window = batch.piece.window;
-        let add = move |decode: CodeDecoder| {
-            decode(&mut |at, named| table.set_names(&named[0], batch.section_of(rows[at]).part())).map(|()| table)
-        };
-        let Some(added) = skipped.add_unless_damaged(window, decode, add).await? else { return Ok(None) };
-        table = added;
+        let fetch = async move { Ok((batch.names(&rows).await?, batch, rows)) };
+        reads.push(PieceRead::new(window, fetch, |table: &mut Table, (decode, batch, rows), _| {
+            decode(&mut |at, named| table.set_names(&named[0], batch.section_of(rows[at]).part()))
+        }));
     }
-    Ok(Some(table))
+    add_reads(table, reads, PARALLEL_READS).await
 }
 
 /// Adds the rows that the table selects by their names.
-pub(super) async fn add_by_names(
-    mut table: Table,
-    code: CodeTable,
-    batches: Vec<Arc<Batch>>,
-    skipped: &mut Skipped,
-) -> Result<Option<Table>, Fault> {
-    let read = |batch: Arc<Batch>| async move {
-        (batch.piece.files.code(code, batch.to_read(), CodeValues::Amounts).await, batch)
-    };
-    let mut reads = futures::stream::iter(batches).map(read).buffered(PARALLEL_READS);
-    let mut is_complete = true;
-    while let Some((decode, batch)) = reads.next().await {
-        let piece = batch.piece.clone();
-        let add = move |decode| add_code(&mut table, code, &batch, decode).map(|uncertain| (table, uncertain));
-        let Some((added, uncertain)) = skipped.add_unless_damaged(piece.window, decode, add).await? else {
-            return Ok(None);
-        };
-        table = added;
-        if uncertain.is_empty() {
-            continue;
-        }
-        if piece.is_final {
-            table.has_upper_bounds = true;
-        } else {
-            is_complete = false;
-            skipped.services.entry(piece.window).or_default().extend(uncertain);
-        }
+pub(super) async fn add_by_names(table: Table, code: CodeTable, batches: Vec<Arc<Batch>>) -> Result<Table, Interrupt> {
+    let mut reads = Vec::new();
+    for batch in batches {
+        let window = batch.piece.window;
+        let fetch =
+            async move { Ok((batch.piece.files.code(code, batch.to_read(), CodeValues::Amounts).await?, batch)) };
+        reads.push(PieceRead::new(window, fetch, move |table: &mut Table, (decode, batch), missed| {
+            let uncertain = add_code(table, code, &batch, decode)?;
+            if batch.piece.is_final {
+                table.has_upper_bounds |= !uncertain.is_empty();
+            } else {
+                missed.extend(uncertain);
+            }
+            Ok(())
+        }));
     }
-    Ok(is_complete.then_some(table))
+    add_reads(table, reads, PARALLEL_READS).await
 }
 
 /// Returns the services in which the total of namesakes, or the file of a label, is uncertain.

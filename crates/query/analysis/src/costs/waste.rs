@@ -15,7 +15,8 @@ use futures::future::join_all;
 use super::batches::{Batch, PARALLEL_READS};
 use super::table::{Table, wrong_id};
 use crate::advice::{has_rules, rule_of};
-use crate::summaries::plan::Skipped;
+use crate::summaries::execute::add_fetched;
+use crate::summaries::interrupt::Interrupt;
 
 /// Above this number of functions, their rules are forgotten and decided again.
 const MAX_KNOWN_FUNCTIONS: usize = 200_000;
@@ -28,45 +29,34 @@ struct WasteSum {
     unknown: Vec<FunctionTotal>,
 }
 
-/// Returns `None` if a summary cannot be read. It is then in `skipped`.
-pub(super) async fn add_waste(
-    table: Table,
-    batches: Vec<Arc<Batch>>,
-    skipped: &mut Skipped,
-) -> Result<Option<Table>, Fault> {
+pub(super) async fn add_waste(table: Table, batches: Vec<Arc<Batch>>) -> Result<Table, Interrupt> {
     let read =
         |batch: Arc<Batch>| async move { (batch.piece.files.function_totals(batch.to_read(), has_rules).await, batch) };
     let mut sum = WasteSum { table, rules: HashMap::default(), unknown: Vec::new() };
     // A fetch that is not polled could hold the permits of the bucket that a read of names waits for.
     for some in batches.chunks(PARALLEL_READS) {
         for (decode, batch) in join_all(some.iter().cloned().map(read)).await {
-            let Some(added) = sum.add_batch(batch, decode, skipped).await? else { return Ok(None) };
-            sum = added;
+            sum = sum.add_batch(batch, decode).await?;
         }
     }
-    Ok(Some(sum.table))
+    Ok(sum.table)
 }
 
 impl WasteSum {
-    async fn add_batch(
-        mut self,
-        batch: Arc<Batch>,
-        totals: Result<TotalDecoder, Fault>,
-        skipped: &mut Skipped,
-    ) -> Result<Option<Self>, Fault> {
+    async fn add_batch(mut self, batch: Arc<Batch>, totals: Result<TotalDecoder, Fault>) -> Result<Self, Interrupt> {
         if self.rules.len() > MAX_KNOWN_FUNCTIONS {
             self.rules.clear();
         }
         let window = batch.piece.window;
         let add = move |decode: TotalDecoder| self.add(&batch, decode()?).map(|()| (self, batch));
-        let Some((mut sum, batch)) = skipped.add_unless_damaged(window, totals, add).await? else { return Ok(None) };
+        let (mut sum, batch) = add_fetched(window, totals, add).await?;
         if sum.unknown.is_empty() {
-            return Ok(Some(sum));
+            return Ok(sum);
         }
         let mut ids = HashSet::default();
         let rows = Vec::from_iter(sum.unknown.iter().filter(|it| ids.insert(it.id)).map(|it| it.row));
         let names = batch.names(&rows).await;
-        skipped.add_unless_damaged(window, names, move |names| sum.add_unknown(&batch, names).map(|()| sum)).await
+        add_fetched(window, names, move |names| sum.add_unknown(&batch, names).map(|()| sum)).await
     }
 
     /// Adds the functions whose rule is known, and keeps the others.

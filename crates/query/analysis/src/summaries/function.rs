@@ -3,12 +3,12 @@
 //! In each summary, the function gets its share of the load of its service, as it does in costs. In a day that has several
 //! steps, it does so in each hour.
 
-use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::Arc;
 
+use async_trait::async_trait;
 use flamestore_contract::{
-    Answer, CodeDecoder, FoundSummary, HourDecoder, LoadDecoder, QuantityQuery, QuantitySteps, Query, QueryResult,
+    CodeDecoder, FoundSummary, HourDecoder, LoadDecoder, QuantityQuery, QuantitySteps, QueryResult,
 };
 use flamestore_flamegraph::quantity::QuantitySum;
 use flamestore_flamegraph::summary::{CodeTable, CodeValues, FunctionHour, LoadRow, Section, SectionLoad, share};
@@ -16,11 +16,12 @@ use flamestore_model::frame::{Frame, function_of};
 use flamestore_model::labels::names::is_within_service;
 use flamestore_model::time::{DAY_NANOS, HOUR_NANOS};
 use flamestore_model::{Fault, FramePatterns, Select, StackFilter, TimeRange};
-use futures::StreamExt;
 
 use super::borders::crossing_queries;
-use super::plan::{ChosenSection, Content, Needs, PARALLEL_OF_ONE_SERVICE, Piece, Plan, Skipped, whole_buckets};
-use super::whole::WholeServices;
+use super::execute::{MissedServices, PieceRead, add_reads};
+use super::interrupt::Interrupt;
+use super::plan::{ChosenSection, Content, Needs, PARALLEL_OF_ONE_SERVICE, Piece, Plan, whole_buckets};
+use super::projection::Projection;
 use crate::limits::TenantLimits;
 use crate::session::Session;
 
@@ -64,6 +65,7 @@ struct Rows {
 }
 
 /// Some services of a piece.
+#[derive(Clone)]
 pub(super) struct Batch {
     pub(super) piece: Arc<Piece>,
     sections: Range<usize>,
@@ -81,70 +83,72 @@ pub(super) struct Matches {
     pub(super) plain_sum: i64,
 }
 
-impl Session {
-    pub(super) async fn stored_function(
-        &self,
-        tenant: &TenantLimits,
-        query: &QuantityQuery,
-    ) -> Result<Option<Answer<QueryResult>>, Fault> {
-        let QuantitySteps { range, window, options, .. } = &query.steps;
-        let Some(function) = only_function(&query.points.stacks) else { return Ok(None) };
+pub(super) struct FunctionHistory<'a> {
+    query: &'a QuantityQuery,
+    function: &'a str,
+    steps: HourSteps,
+    /// No label of the query divides a service.
+    has_whole_services: bool,
+}
+
+impl<'a> FunctionHistory<'a> {
+    pub(super) fn of(query: &'a QuantityQuery) -> Option<Self> {
+        let QuantitySteps { range, options, .. } = &query.steps;
+        let function = only_function(&query.points.stacks)?;
         let step_nanos = options.step_ms.unwrap_or(0).saturating_mul(1_000_000);
         if options.exemplars || step_nanos <= 0 || step_nanos % HOUR_NANOS != 0 || range.from_nanos % HOUR_NANOS != 0 {
-            return Ok(None);
+            return None;
         }
         let steps = HourSteps { from_nanos: range.from_nanos, step_nanos };
-        let mut needs = Needs {
-            select: Select { range: *window, ..query.points.select.clone() },
+        let matchers = &query.points.select.selector.matchers;
+        let mut names = matchers.iter().map(|matcher| &matcher.name).chain(&options.group_by);
+        let has_whole_services = !names.any(|name| is_within_service(name));
+        Some(FunctionHistory { query, function, steps, has_whole_services })
+    }
+}
+
+#[async_trait]
+impl Projection for FunctionHistory<'_> {
+    fn needs(&self) -> Needs {
+        let QuantitySteps { window, options, .. } = &self.query.steps;
+        Needs {
+            select: Select { range: *window, ..self.query.points.select.clone() },
             labels: options.group_by.clone(),
             annotations: true,
-            prefers_hours: step_nanos % DAY_NANOS != 0 || range.from_nanos % DAY_NANOS != 0,
+            prefers_hours: self.steps.step_nanos % DAY_NANOS != 0 || self.steps.from_nanos % DAY_NANOS != 0,
             ..Needs::of(Content::Code(CodeTable::Functions))
-        };
-        let mut names = needs.select.selector.matchers.iter().map(|matcher| &matcher.name).chain(&needs.labels);
-        let has_whole_services = !names.any(|name| is_within_service(name));
-        let part_of = |summary: &FoundSummary, overlap| {
-            if !steps.splits(summary.window) {
-                return (overlap == summary.window && summary.window.nanos() >= HOUR_NANOS).then_some(overlap);
-            }
-            (summary.is_detailed && has_whole_services).then(|| whole_buckets(overlap, HOUR_NANOS))
-        };
-        needs.prefers_samples = self.are_blocks_cheaper(tenant, &needs, &part_of).await?;
-
-        let mut skipped = Skipped::default();
-        let mut whole = WholeServices::default();
-        while let Some(mut plan) = self.plan(tenant, &needs, &mut skipped, &part_of).await? {
-            if !whole.take_from(&mut plan) {
-                needs.prefers_samples = true;
-                continue;
-            }
-            let empty = History {
-                function: function.to_owned(),
-                steps,
-                sum: query.empty_sum(self.max_bytes).estimated(),
-                has_function: false,
-            };
-            let borders = if needs.prefers_samples { Vec::new() } else { crossing_queries(query, &plan) };
-            let mut has_uneven_borders = false;
-            let of_pieces = async {
-                let history = empty.add_plan(&plan, &needs, &mut skipped).await?;
-                let Some(History { sum, has_function, .. }) = history else { return Ok(None) };
-                // Only the frames of samples may have a name that no summary has.
-                if !has_function {
-                    skipped.skip_all();
-                    return Ok(None);
-                }
-                has_uneven_borders = self.has_much_work_at_borders(tenant, &borders, &sum).await?;
-                Ok((!has_uneven_borders).then(|| QueryResult::Quantities(Box::new(sum))))
-            };
-            if let Some(answer) = self.answer_plan(tenant, &Query::Quantities(query.clone()), &plan, of_pieces).await?
-                && !whole.add_divided(&plan, &answer)
-            {
-                return Ok(Some(answer));
-            }
-            needs.prefers_samples |= has_uneven_borders;
         }
-        Ok(None)
+    }
+
+    fn part_of(&self, summary: &FoundSummary, overlap: TimeRange) -> Option<TimeRange> {
+        if !self.steps.splits(summary.window) {
+            return (overlap == summary.window && summary.window.nanos() >= HOUR_NANOS).then_some(overlap);
+        }
+        (summary.is_detailed && self.has_whole_services).then(|| whole_buckets(overlap, HOUR_NANOS))
+    }
+
+    async fn read_pieces(
+        &self,
+        session: &Session,
+        tenant: &TenantLimits,
+        plan: &Plan,
+    ) -> Result<QueryResult, Interrupt> {
+        let empty = History {
+            function: self.function.to_owned(),
+            steps: self.steps,
+            sum: self.query.empty_sum(session.max_bytes).estimated(),
+            has_function: false,
+        };
+        let History { sum, has_function, .. } = empty.add_plan(plan).await?;
+        // Only the frames of samples may have a name that no summary has.
+        if !has_function {
+            return Err(Interrupt::without_summaries());
+        }
+        let borders = if plan.needs.prefers_samples { Vec::new() } else { crossing_queries(self.query, plan) };
+        if session.has_much_work_at_borders(tenant, &borders, &sum).await? {
+            return Err(Interrupt::preferring_samples());
+        }
+        Ok(QueryResult::Quantities(Box::new(sum)))
     }
 }
 
@@ -216,7 +220,7 @@ impl Batch {
         self.piece.files.code(CodeTable::Functions, self.to_read(), CodeValues::Totals).await
     }
 
-    async fn fetch(self, steps: HourSteps) -> (Result<Rows, Fault>, Batch) {
+    async fn fetch(self, steps: HourSteps) -> Result<Rows, Fault> {
         let files = &self.piece.files;
         let hours = async {
             if steps.splits(self.piece.window) {
@@ -225,48 +229,36 @@ impl Batch {
                 Ok(None)
             }
         };
-        let fetched = futures::try_join!(self.functions(), files.loads(self.to_read()), hours);
-        (fetched.map(|(code, loads, hours)| Rows { code, loads, hours }), self)
+        let (code, loads, hours) = futures::try_join!(self.functions(), files.loads(self.to_read()), hours)?;
+        Ok(Rows { code, loads, hours })
     }
 }
 
 impl History {
-    /// Returns `None` if it has added to `skipped`, so that the query needs a new plan.
-    async fn add_plan(mut self, plan: &Plan, needs: &Needs, skipped: &mut Skipped) -> Result<Option<Self>, Fault> {
+    async fn add_plan(self, plan: &Plan) -> Result<Self, Interrupt> {
         let steps = self.steps;
-        let mut is_complete = true;
         let days = Vec::from_iter(plan.pieces.iter().filter(|piece| steps.splits(piece.window)));
-        for piece in &days {
-            if !has_function_hours(piece) {
-                skipped.skip(piece.window);
-                is_complete = false;
-            }
+        let without_hours = Vec::from_iter(days.iter().filter(|day| !has_function_hours(day)).map(|day| day.window));
+        if !without_hours.is_empty() {
+            return Err(Interrupt::without(without_hours));
         }
-        if !is_complete {
-            return Ok(None);
+        let mut reads = Vec::new();
+        for batch in batches(plan) {
+            let fetch = batch.clone().fetch(steps);
+            reads.push(PieceRead::new(batch.piece.window, fetch, move |history: &mut History, rows, missed| {
+                history.add_batch(&batch, rows, missed)
+            }));
         }
-        let reads = futures::stream::iter(batches(plan)).map(|batch| batch.fetch(steps));
-        let mut reads = reads.buffered(if days.len() > PARALLEL_DAYS { PARALLEL_READS } else { parallel_reads(needs) });
-        while let Some((fetched, batch)) = reads.next().await {
-            let window = batch.piece.window;
-            let add = move |rows| self.add_batch(&batch, rows).map(|missed| (self, missed));
-            let Some((added, missed)) = skipped.add_unless_damaged(window, fetched, add).await? else {
-                return Ok(None);
-            };
-            self = added;
-            is_complete &= missed.is_empty();
-            skipped.services.entry(window).or_default().extend(missed);
-        }
-        Ok(is_complete.then_some(self))
+        let parallel = if days.len() > PARALLEL_DAYS { PARALLEL_READS } else { parallel_reads(&plan.needs) };
+        add_reads(self, reads, parallel).await
     }
 
-    /// Returns the services that it cannot answer for.
-    fn add_batch(&mut self, batch: &Batch, Rows { code, loads, hours }: Rows) -> Result<BTreeSet<String>, Fault> {
+    fn add_batch(&mut self, batch: &Batch, rows: Rows, missed: &mut MissedServices) -> Result<(), Fault> {
+        let Rows { code, loads, hours } = rows;
         let sections = batch.chosen();
         let matches = matches(&self.function, code, sections.len())?;
         self.has_function |= matches.iter().any(|found| found.rows > 0);
         let hours = hours.map(|decode| decode(&Vec::from_iter(matches.iter().map(|found| found.index)))).transpose()?;
-        let mut missed = BTreeSet::new();
         let mut of_service = Vec::new();
         loads(&mut |at, rows| {
             let section = &sections[at].section;
@@ -283,8 +275,7 @@ impl History {
                 self.sum.add_sections(batch.piece.range, &std::mem::take(&mut of_service))?;
             }
             Ok(())
-        })?;
-        Ok(missed)
+        })
     }
 
     /// If no profile starts in the window, the load is the end of an earlier one.

@@ -5,7 +5,7 @@ use flamestore_model::labels::names::{SERVICE_NAME, is_within_service};
 use flamestore_model::{Fault, LabelQuery, LabelsWanted, MatchOp, Matcher, Select, Selector, TimeRange};
 
 use super::LONG_RANGE_NANOS;
-use super::plan::{Content, Needs, Plan, Skipped, is_day};
+use super::plan::{Content, Needs, Plan, Planner, is_day};
 use crate::limits::TenantLimits;
 use crate::session::Session;
 
@@ -20,7 +20,7 @@ impl Session {
     ) -> Result<Option<Answer<QueryResult>>, Fault> {
         let Some(mut plan) = self.plan_labels(tenant, query).await? else { return Ok(None) };
         let stored = QueryResult::Labels(plan.label_sets.drain().collect());
-        self.answer_plan(tenant, &Query::Labels(query.clone()), &plan, async { Ok(Some(stored)) }).await
+        self.answer_plan(tenant, &Query::Labels(query.clone()), &plan, async { Ok(stored) }).await.map(Some)
     }
 
     async fn plan_labels(&self, tenant: &TenantLimits, query: &LabelQuery) -> Result<Option<Plan>, Fault> {
@@ -42,7 +42,7 @@ impl Session {
             is_exact.then_some(overlap)
         };
         needs.prefers_samples = self.are_blocks_cheaper(tenant, &needs, &part_of).await?;
-        self.plan(tenant, &needs, &mut Skipped::default(), &part_of).await
+        Planner::new(self).plan(tenant, &needs, &part_of).await
     }
 
     /// Names the services of queries that select by a label such as `namespace`. Otherwise they would read the list of the

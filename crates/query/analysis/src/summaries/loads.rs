@@ -3,19 +3,18 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use flamestore_contract::{
-    Answer, FoundSummary, LoadDecoder, QuantityQuery, QuantitySteps, Query, QueryResult, SeriesQuery,
-};
+use async_trait::async_trait;
+use flamestore_contract::{FoundSummary, LoadDecoder, QuantityQuery, QuantitySteps, QueryResult, SeriesQuery};
 use flamestore_flamegraph::minutes::{MINUTES_OF_HOUR, StepEnds, StepValues};
+use flamestore_flamegraph::quantity::QuantitySum;
 use flamestore_flamegraph::summary::SectionLoad;
 use flamestore_model::time::{HOUR_NANOS, MILLISECOND_NANOS, MINUTE_NANOS};
 use flamestore_model::{Fault, ProfileType, Select, TimeRange};
-use futures::{StreamExt, TryFutureExt};
 
-use super::plan::{
-    ChosenSection, Content, Needs, PARALLEL_OF_ONE_SERVICE, PartOf, Piece, Plan, Skipped, whole_buckets,
-};
-use super::whole::WholeServices;
+use super::execute::{PieceRead, add_reads};
+use super::interrupt::Interrupt;
+use super::plan::{ChosenSection, Content, Needs, PARALLEL_OF_ONE_SERVICE, Piece, Plan, whole_buckets};
+use super::projection::Projection;
 use crate::limits::TenantLimits;
 use crate::session::Session;
 
@@ -31,55 +30,65 @@ const CUT_SUMS_PER_READ: usize = 1 << 18;
 /// Adds the selected sections of one service in a range to a sum.
 type AddService<S> = fn(&mut S, TimeRange, &[SectionLoad]) -> Result<(), Fault>;
 
-/// How the loads become the result of a query.
-struct LoadSum<S> {
-    empty: S,
-    add: AddService<S>,
-    finish: fn(S) -> QueryResult,
+pub(super) struct QuantityLoads<'a> {
+    query: &'a QuantityQuery,
+    steps: Option<StepEnds>,
+    cuts: Option<StepEnds>,
+    /// The minutes of a day also cut the hours at the ends of the range. That saves opening all blocks of these hours.
+    cuts_ends: bool,
 }
 
-impl Session {
-    pub(super) async fn stored_quantities(
-        &self,
-        tenant: &TenantLimits,
-        query: &QuantityQuery,
-    ) -> Result<Option<Answer<QueryResult>>, Fault> {
+impl<'a> QuantityLoads<'a> {
+    pub(super) fn of(query: &'a QuantityQuery) -> Self {
         let QuantitySteps { range, window, options, .. } = &query.steps;
         let select = &query.points.select;
-        let mut needs = Needs {
-            select: Select { range: *window, ..select.clone() },
-            labels: options.group_by.clone(),
-            annotations: options.step_ms.is_some(),
-            ..Needs::of(Content::Load)
-        };
         let steps = options.step_ms.map(|step_ms| StepEnds {
             start_nanos: range.from_nanos,
             step_nanos: step_ms.max(1).saturating_mul(MILLISECOND_NANOS),
             values: StepValues::Amounts,
         });
-        needs.cuts = cuts_of(steps, select);
-        let can_cut = needs.cuts.is_some();
-        // The minutes of a day can also cut the hours at the ends of the range. That saves opening all blocks of these hours.
-        let cuts_ends = can_cut && options.only_points && is_gauge(select) && window.nanos() >= MIN_CUT_NANOS;
-        let part_of = |summary: &FoundSummary, overlap| match cuts_ends && summary.is_detailed {
-            true => Some(overlap),
-            false => exact_part(steps, can_cut, summary, overlap),
-        };
-        needs.prefers_samples = options.exemplars || self.are_blocks_cheaper(tenant, &needs, &part_of).await?;
-        let sum = LoadSum {
-            empty: query.empty_sum(self.max_bytes),
-            add: |sum, range, sections| sum.add_sections(range, sections),
-            finish: |sum| QueryResult::Quantities(Box::new(sum)),
-        };
-        self.sum_loads(tenant, &Query::Quantities(query.clone()), needs, &part_of, sum).await
+        let cuts = cuts_of(steps, select);
+        let cuts_ends = cuts.is_some() && options.only_points && is_gauge(select) && window.nanos() >= MIN_CUT_NANOS;
+        QuantityLoads { query, steps, cuts, cuts_ends }
+    }
+}
+
+#[async_trait]
+impl Projection for QuantityLoads<'_> {
+    fn needs(&self) -> Needs {
+        let QuantitySteps { window, options, .. } = &self.query.steps;
+        Needs {
+            select: Select { range: *window, ..self.query.points.select.clone() },
+            labels: options.group_by.clone(),
+            annotations: options.step_ms.is_some(),
+            prefers_samples: options.exemplars,
+            cuts: self.cuts,
+            ..Needs::of(Content::Load)
+        }
     }
 
-    pub(super) async fn stored_series(
-        &self,
-        tenant: &TenantLimits,
-        query: &SeriesQuery,
-    ) -> Result<Option<Answer<QueryResult>>, Fault> {
-        let SeriesQuery { points, grid, options } = query;
+    fn part_of(&self, summary: &FoundSummary, overlap: TimeRange) -> Option<TimeRange> {
+        if self.cuts_ends && summary.is_detailed {
+            return Some(overlap);
+        }
+        exact_part(self.steps, self.cuts.is_some(), summary, overlap)
+    }
+
+    async fn read_pieces(&self, session: &Session, _: &TenantLimits, plan: &Plan) -> Result<QueryResult, Interrupt> {
+        let sum = add_loads(plan, self.query.empty_sum(session.max_bytes), QuantitySum::add_sections).await?;
+        Ok(QueryResult::Quantities(Box::new(sum)))
+    }
+}
+
+pub(super) struct SeriesLoads<'a> {
+    query: &'a SeriesQuery,
+    steps: Option<StepEnds>,
+    cuts: Option<StepEnds>,
+}
+
+impl<'a> SeriesLoads<'a> {
+    pub(super) fn of(query: &'a SeriesQuery) -> Option<Self> {
+        let SeriesQuery { points, grid, .. } = query;
         let steps = (grid.start_ms != grid.end_ms).then(|| StepEnds {
             start_nanos: grid.start_ms.saturating_mul(MILLISECOND_NANOS),
             step_nanos: grid.step_ms.max(1).saturating_mul(MILLISECOND_NANOS),
@@ -87,53 +96,32 @@ impl Session {
         });
         let cuts = cuts_of(steps, &points.select);
         let fits_minutes = steps.is_none_or(|steps| steps.are_multiples_of(MINUTE_NANOS));
-        if !query.is_plain_sum() || !(fits_minutes || cuts.is_some()) {
-            return Ok(None);
-        }
-        let mut needs = Needs {
-            select: points.select.clone(),
-            labels: options.group_by.clone(),
+        (query.is_plain_sum() && (fits_minutes || cuts.is_some())).then_some(SeriesLoads { query, steps, cuts })
+    }
+}
+
+#[async_trait]
+impl Projection for SeriesLoads<'_> {
+    fn needs(&self) -> Needs {
+        Needs {
+            select: self.query.points.select.clone(),
+            labels: self.query.options.group_by.clone(),
             annotations: true,
-            cuts,
+            cuts: self.cuts,
             ..Needs::of(Content::Load)
-        };
-        let part_of = |summary: &FoundSummary, overlap| exact_part(steps, cuts.is_some(), summary, overlap);
-        needs.prefers_samples = self.are_blocks_cheaper(tenant, &needs, &part_of).await?;
-        let sum = LoadSum {
-            empty: query.empty_sum(),
-            add: |sum, range, sections| {
-                sections.iter().for_each(|section| sum.add_section(range, section));
-                Ok(())
-            },
-            finish: QueryResult::Series,
-        };
-        self.sum_loads(tenant, &Query::Series(query.clone()), needs, &part_of, sum).await
+        }
     }
 
-    /// Plans again until all summaries of a plan can be read.
-    async fn sum_loads<S: Clone + Send + Sync + 'static>(
-        &self,
-        tenant: &TenantLimits,
-        query: &Query,
-        mut needs: Needs,
-        part_of: &PartOf<'_>,
-        LoadSum { empty, add, finish }: LoadSum<S>,
-    ) -> Result<Option<Answer<QueryResult>>, Fault> {
-        let mut skipped = Skipped::default();
-        let mut whole = WholeServices::default();
-        while let Some(mut plan) = self.plan(tenant, &needs, &mut skipped, part_of).await? {
-            if !whole.take_from(&mut plan) {
-                needs.prefers_samples = true;
-                continue;
-            }
-            let of_pieces = add_pieces(&plan, &needs, empty.clone(), add, &mut skipped).map_ok(|sum| sum.map(finish));
-            if let Some(answer) = self.answer_plan(tenant, query, &plan, of_pieces).await?
-                && !whole.add_divided(&plan, &answer)
-            {
-                return Ok(Some(answer));
-            }
-        }
-        Ok(None)
+    fn part_of(&self, summary: &FoundSummary, overlap: TimeRange) -> Option<TimeRange> {
+        exact_part(self.steps, self.cuts.is_some(), summary, overlap)
+    }
+
+    async fn read_pieces(&self, _: &Session, _: &TenantLimits, plan: &Plan) -> Result<QueryResult, Interrupt> {
+        let sum = add_loads(plan, self.query.empty_sum(), |sum, range, sections| {
+            sections.iter().for_each(|section| sum.add_section(range, section));
+            Ok(())
+        });
+        Ok(QueryResult::Series(sum.await?))
     }
 }
 
@@ -165,31 +153,23 @@ fn parallel_reads(needs: &Needs) -> usize {
     PARALLEL_LOADS.min(PARALLEL_MINUTES / minutes.max(1))
 }
 
-/// Returns `None` if a summary cannot be read. It is then in `skipped`.
-async fn add_pieces<S: Send + 'static>(
-    plan: &Plan,
-    needs: &Needs,
-    mut sum: S,
-    add: AddService<S>,
-    skipped: &mut Skipped,
-) -> Result<Option<S>, Fault> {
-    let read = |(piece, part): (Arc<Piece>, Range<usize>)| async move {
-        let sections = piece.sections[part.clone()].iter().map(|chosen| chosen.section.clone()).collect();
-        let loads = match needs.cuts_in(piece.window) {
-            Some(steps) => piece.files.cut_loads(sections, steps.cuts(piece.range), steps.values).await,
-            None => piece.files.loads(sections).await,
-        };
-        (loads, piece, part)
-    };
-    let parts = Vec::from_iter(plan.pieces.iter().flat_map(|piece| parts_of(piece, needs)));
-    let mut reads = futures::stream::iter(parts).map(read).buffered(parallel_reads(needs));
-    while let Some((decode, piece, part)) = reads.next().await {
-        let window = piece.window;
-        let add = move |decode| add_sections(&mut sum, piece.range, &piece.sections[part], decode, add).map(|()| sum);
-        let Some(added) = skipped.add_unless_damaged(window, decode, add).await? else { return Ok(None) };
-        sum = added;
+async fn add_loads<S: Send + 'static>(plan: &Plan, sum: S, add: AddService<S>) -> Result<S, Interrupt> {
+    let mut reads = Vec::new();
+    for (piece, part) in plan.pieces.iter().flat_map(|piece| parts_of(piece, &plan.needs)) {
+        let fetch = fetch_loads(piece.clone(), part.clone(), plan.needs.cuts_in(piece.window));
+        reads.push(PieceRead::new(piece.window, fetch, move |sum, decode, _| {
+            add_sections(sum, piece.range, &piece.sections[part], decode, add)
+        }));
     }
-    Ok(Some(sum))
+    add_reads(sum, reads, parallel_reads(&plan.needs)).await
+}
+
+async fn fetch_loads(piece: Arc<Piece>, part: Range<usize>, cuts: Option<StepEnds>) -> Result<LoadDecoder, Fault> {
+    let sections = piece.sections[part].iter().map(|chosen| chosen.section.clone()).collect();
+    match cuts {
+        Some(steps) => piece.files.cut_loads(sections, steps.cuts(piece.range), steps.values).await,
+        None => piece.files.loads(sections).await,
+    }
 }
 
 /// Divides the sections of a piece among reads. Those of one service stay together.

@@ -1,6 +1,6 @@
 //! Divides a selection into the sections of summaries that can answer it, and the rest.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use flamestore_contract::{Answer, FoundSummary, Query, SummaryFiles, SummarySearch};
@@ -12,10 +12,10 @@ use flamestore_model::labels::names::{PROFILE_TYPE, SERVICE_NAME};
 use flamestore_model::marks::Marks;
 use flamestore_model::time::{HOUR_NANOS, MINUTE_NANOS};
 use flamestore_model::{Fault, LabelSet, Matcher, Missing, Select, TimeRange};
-use flamestore_tasks::blocking;
-use foldhash::{HashMap, HashSet};
+use foldhash::HashSet;
 use futures::StreamExt;
 
+use super::interrupt::Skipped;
 use super::rest_of;
 use super::sections::{Question, Selection};
 use crate::limits::TenantLimits;
@@ -101,51 +101,6 @@ impl Needs {
     }
 }
 
-/// The summaries that a request has found to be of no use, and single services in them.
-#[derive(Default, Clone)]
-pub(crate) struct Skipped {
-    all: bool,
-    windows: HashSet<TimeRange>,
-    pub(crate) services: HashMap<TimeRange, BTreeSet<String>>,
-}
-
-impl Skipped {
-    /// Leaves the time of a summary to shorter ones.
-    pub(super) fn skip(&mut self, window: TimeRange) {
-        self.windows.insert(window);
-    }
-
-    /// Leaves the whole answer to samples.
-    pub(super) fn skip_all(&mut self) {
-        self.all = true;
-    }
-
-    /// Skips a summary that is damaged or missing, and all of them if the bucket fails. Samples then give the answer, or
-    /// report the failure.
-    pub(crate) fn unless_read<T>(&mut self, window: TimeRange, read: Result<T, Fault>) -> Option<T> {
-        let skip = |fault: Fault| {
-            self.all |= !fault.is_data_loss();
-            self.windows.insert(window);
-        };
-        read.map_err(skip).ok()
-    }
-
-    /// The same for rows that were read, and that `add` decodes on another thread. It can also fail for the limits of the
-    /// request.
-    pub(crate) async fn add_unless_damaged<R: Send + 'static, T: Send + 'static>(
-        &mut self,
-        window: TimeRange,
-        read: Result<R, Fault>,
-        add: impl FnOnce(R) -> Result<T, Fault> + Send + 'static,
-    ) -> Result<Option<T>, Fault> {
-        let Some(rows) = self.unless_read(window, read) else { return Ok(None) };
-        match blocking(move || add(rows)).await? {
-            Err(fault) if !fault.is_data_loss() => Err(fault),
-            added => Ok(self.unless_read(window, added)),
-        }
-    }
-}
-
 /// The part of a summary that answers a part of the range.
 pub(crate) struct Piece {
     /// The id of the summary.
@@ -168,6 +123,7 @@ pub(crate) struct ChosenSection {
 }
 
 pub(crate) struct Plan {
+    pub(super) needs: Needs,
     pub(crate) pieces: Vec<Arc<Piece>>,
     /// The answer of the summaries to a query for labels.
     pub(crate) label_sets: HashSet<LabelSet>,
@@ -202,13 +158,14 @@ impl Plan {
         answer
     }
 
-    fn add(&mut self, choice: Choice, selection: Selection, needs: &Needs) {
+    fn add(&mut self, choice: Choice, selection: Selection) {
         let Choice { summary, range, lacks_samples, is_final } = choice;
         let Selection { services, groups, label_sets, missed, is_mostly_missed, lacks_history, lacks_label } =
             selection;
         self.listing.completeness.add_if(lacks_history, Missing::History);
         self.listing.completeness.add_if(lacks_label, Missing::DroppedLabel);
-        if is_day(&summary) && missed.len() > if lacks_samples || needs.prefers_hours { 0 } else { MAX_MISSED_IN_DAY } {
+        let max_missed = if lacks_samples || self.needs.prefers_hours { 0 } else { MAX_MISSED_IN_DAY };
+        if is_day(&summary) && missed.len() > max_missed {
             self.coarse_days.push(summary.window);
         }
         self.opened.extend(summary.files.clone());
@@ -266,15 +223,29 @@ pub(super) struct Choice {
     pub(super) is_final: bool,
 }
 
-impl Session {
+/// Makes the plans of one request. They leave out the summaries that it has found to be of no use.
+pub(crate) struct Planner<'a> {
+    session: &'a Session,
+    skipped: Skipped,
+}
+
+impl<'a> Planner<'a> {
+    pub(super) fn new(session: &'a Session) -> Self {
+        Planner { session, skipped: Skipped::default() }
+    }
+
+    pub(super) fn skip(&mut self, more: Skipped) {
+        self.skipped.merge(more);
+    }
+
     /// Returns `None` if no summary has a part of the answer.
     pub(crate) async fn plan(
-        &self,
+        &mut self,
         tenant: &TenantLimits,
         needs: &Needs,
-        skipped: &mut Skipped,
         part_of: &PartOf<'_>,
     ) -> Result<Option<Plan>, Fault> {
+        let needs = &Needs { prefers_samples: needs.prefers_samples || self.skipped.with_samples, ..needs.clone() };
         let mut select = needs.select.clone();
         select.range.from_nanos = select.range.from_nanos.max(tenant.oldest_nanos());
         let reaches_back = tenant.summaries_from_nanos.is_some();
@@ -283,14 +254,15 @@ impl Session {
         }
         let search =
             SummarySearch { range: select.range, select: Some(&select), with_recent: needs.is_code_of_cpu_time() };
-        while !skipped.all {
-            let (mut found, listing) = self.reader.summaries(&tenant.id, search).await?.split();
-            found.retain(|summary| !skipped.windows.contains(&summary.window));
+        while !self.skipped.all {
+            let (mut found, listing) = self.session.reader.summaries(&tenant.id, search).await?.split();
+            found.retain(|summary| !self.skipped.windows.contains(&summary.window));
             let (mut choices, gaps) = divide(found, select.range, tenant, needs, part_of);
             if choices.is_empty() {
                 break;
             }
             let mut plan = Plan {
+                needs: needs.clone(),
                 pieces: Vec::new(),
                 label_sets: HashSet::default(),
                 rest: BTreeMap::from([(None, gaps)]),
@@ -303,37 +275,36 @@ impl Session {
             // One summary has nearly all services and types. The others then need not read the labels of these.
             let later = choices.split_off(usize::from(needs.lists_sections()));
             let ahead = open_ahead(if choices.is_empty() { &[] } else { &later }, SummaryFile::Sections);
-            let is_complete = futures::join!(self.add_choices(&mut plan, choices, needs, skipped), ahead).0?
-                && self.add_choices(&mut plan, later, needs, skipped).await?;
+            let is_complete = futures::join!(self.add_choices(&mut plan, choices), ahead).0?
+                && self.add_choices(&mut plan, later).await?;
             if is_complete && plan.coarse_days.is_empty() {
                 plan.rest.values_mut().for_each(|ranges| *ranges = joined(std::mem::take(ranges)));
                 return Ok(Some(plan));
             }
-            skipped.windows.extend(plan.coarse_days);
+            self.skipped.windows.extend(plan.coarse_days);
         }
         Ok(None)
     }
 
-    /// Returns false if a summary cannot be read. It is then in `skipped`.
-    async fn add_choices(
-        &self,
-        plan: &mut Plan,
-        choices: Vec<Choice>,
-        needs: &Needs,
-        skipped: &mut Skipped,
-    ) -> Result<bool, Fault> {
-        let question = Arc::new(Question::new(needs.clone(), skipped.services.clone(), &plan.label_sets));
+    /// Returns false if a summary cannot be read. It is then skipped.
+    async fn add_choices(&mut self, plan: &mut Plan, choices: Vec<Choice>) -> Result<bool, Fault> {
+        let question = Arc::new(Question::new(plan.needs.clone(), self.skipped.services.clone(), &plan.label_sets));
         let select = |choice| question.clone().select(choice);
-        let parallel = if needs.names_service() { PARALLEL_OF_ONE_SERVICE } else { PARALLEL_SUMMARIES };
+        let parallel = if plan.needs.names_service() { PARALLEL_OF_ONE_SERVICE } else { PARALLEL_SUMMARIES };
         let mut selected = futures::stream::iter(choices).map(select).buffered(parallel);
         let mut is_complete = true;
         while let Some((window, selection)) = selected.next().await {
-            match skipped.unless_read(window, selection) {
-                Some((choice, selection)) => plan.add(choice, selection, needs),
-                None if skipped.all => return Ok(false),
-                None => is_complete = false,
+            match selection {
+                Ok((choice, selection)) => plan.add(choice, selection),
+                Err(fault) => {
+                    self.skipped.add_unreadable(window, &fault);
+                    is_complete = false;
+                }
             }
-            budget::within(plan.label_sets.len() * LABEL_SET_BYTES, self.max_bytes)?;
+            if self.skipped.all {
+                return Ok(false);
+            }
+            budget::within(plan.label_sets.len() * LABEL_SET_BYTES, self.session.max_bytes)?;
         }
         Ok(is_complete)
     }

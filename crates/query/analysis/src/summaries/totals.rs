@@ -2,57 +2,72 @@
 
 use std::collections::BTreeMap;
 
-use flamestore_contract::{Answer, FoundSummary, Query, QueryResult};
+use async_trait::async_trait;
+use flamestore_contract::{FoundSummary, QueryResult};
 use flamestore_flamegraph::group::LabelList;
 use flamestore_flamegraph::summary::{CodeTable, may_divide};
 use flamestore_model::labels::names::SPAN_NAME;
-use flamestore_model::{Fault, Labels, Point, ProfileId, SeriesPoints, TimeRange, TreeQuery};
-use futures::StreamExt;
+use flamestore_model::{Labels, Point, ProfileId, SeriesPoints, TimeRange, TreeQuery};
 
 use super::LONG_RANGE_NANOS;
-use super::function::{Batch, batches, matches, only_function, parallel_reads};
-use super::plan::{Content, Needs, Plan, Skipped};
+use super::execute::{PieceRead, add_reads};
+use super::function::{batches, matches, only_function, parallel_reads};
+use super::interrupt::Interrupt;
+use super::plan::{Content, Needs, Plan};
+use super::projection::Projection;
 use crate::limits::TenantLimits;
 use crate::session::Session;
 
 type Totals = BTreeMap<LabelList, i64>;
 
-impl Session {
-    pub(super) async fn stored_totals(
-        &self,
-        tenant: &TenantLimits,
-        query: &TreeQuery,
-    ) -> Result<Option<Answer<QueryResult>>, Fault> {
+pub(super) struct GroupTotals<'a> {
+    query: &'a TreeQuery,
+    labels: &'a [String],
+    function: Option<&'a str>,
+}
+
+impl<'a> GroupTotals<'a> {
+    pub(super) fn of(query: &'a TreeQuery) -> Option<Self> {
         let function = only_function(&query.stacks);
         let is_of_groups = |names: &&Vec<String>| names.iter().all(|name| may_divide(name) && name != SPAN_NAME);
-        let Some(labels) = query.group_by.as_ref().filter(is_of_groups) else { return Ok(None) };
+        let labels = query.group_by.as_ref().filter(is_of_groups)?;
         if query.select.range.nanos() < LONG_RANGE_NANOS || (function.is_none() && query.reads_samples()) {
-            return Ok(None);
+            return None;
         }
-        let content = if function.is_some() { Content::Code(CodeTable::Functions) } else { Content::Totals };
-        let needs =
-            Needs { select: query.select.clone(), labels: labels.clone(), needs_profiles: true, ..Needs::of(content) };
-        let part_of = |summary: &FoundSummary, overlap| (overlap == summary.window).then_some(overlap);
-        let mut skipped = Skipped::default();
-        while let Some(plan) = self.plan(tenant, &needs, &mut skipped, &part_of).await? {
-            let of_pieces = async {
-                let totals = match function {
-                    Some(function) => function_totals(&plan, &needs, function, &mut skipped).await?,
-                    None => Some(section_totals(&plan)),
-                };
-                // Only the frames of samples may have a name that no summary has.
-                if function.is_some() && totals.as_ref().is_some_and(Totals::is_empty) {
-                    skipped.skip_all();
-                    return Ok(None);
-                }
-                let points = |totals: Totals| totals.into_iter().map(|it| one_point(it, query.select.range)).collect();
-                Ok(totals.map(points).map(QueryResult::Points))
-            };
-            if let Some(answer) = self.answer_plan(tenant, &Query::Points(query.clone()), &plan, of_pieces).await? {
-                return Ok(Some(answer));
-            }
+        Some(GroupTotals { query, labels, function })
+    }
+}
+
+#[async_trait]
+impl Projection for GroupTotals<'_> {
+    fn needs(&self) -> Needs {
+        let content = if self.function.is_some() { Content::Code(CodeTable::Functions) } else { Content::Totals };
+        Needs {
+            select: self.query.select.clone(),
+            labels: self.labels.to_vec(),
+            needs_profiles: true,
+            ..Needs::of(content)
         }
-        Ok(None)
+    }
+
+    fn part_of(&self, summary: &FoundSummary, overlap: TimeRange) -> Option<TimeRange> {
+        (overlap == summary.window).then_some(overlap)
+    }
+
+    async fn read_pieces(&self, _: &Session, _: &TenantLimits, plan: &Plan) -> Result<QueryResult, Interrupt> {
+        let totals = match self.function {
+            Some(function) => function_totals(plan, function).await?,
+            None => section_totals(plan),
+        };
+        // Only the frames of samples may have a name that no summary has.
+        if self.function.is_some() && totals.is_empty() {
+            return Err(Interrupt::without_summaries());
+        }
+        Ok(QueryResult::Points(totals.into_iter().map(|it| one_point(it, self.query.select.range)).collect()))
+    }
+
+    fn may_prefer_blocks(&self) -> bool {
+        false
     }
 }
 
@@ -74,29 +89,22 @@ fn section_totals(plan: &Plan) -> Totals {
     totals
 }
 
-/// Returns `None` if it has added to `skipped`, so that the query needs a new plan.
-async fn function_totals(
-    plan: &Plan,
-    needs: &Needs,
-    function: &str,
-    skipped: &mut Skipped,
-) -> Result<Option<Totals>, Fault> {
-    let read = |batch: Batch| async move { (batch.functions().await, batch) };
-    let mut reads = futures::stream::iter(batches(plan)).map(read).buffered(parallel_reads(needs));
-    let mut totals = Totals::new();
-    let mut is_complete = true;
-    while let Some((code, batch)) = reads.next().await {
-        let (window, function, count) = (batch.piece.window, function.to_owned(), batch.chosen().len());
-        let decode = move |code| matches(&function, code, count);
-        let Some(found) = skipped.add_unless_damaged(window, code, decode).await? else { return Ok(None) };
-        for (chosen, found) in batch.chosen().iter().zip(found) {
-            if found.is_ambiguous() {
-                is_complete = false;
-                skipped.services.entry(window).or_default().insert(chosen.section.service.to_string());
-            } else if found.plain_sum != 0 {
-                add(&mut totals, &chosen.labels, found.plain_sum);
+async fn function_totals(plan: &Plan, function: &str) -> Result<Totals, Interrupt> {
+    let mut reads = Vec::new();
+    for batch in batches(plan) {
+        let function = function.to_owned();
+        let to_fetch = batch.clone();
+        let fetch = async move { to_fetch.functions().await };
+        reads.push(PieceRead::new(batch.piece.window, fetch, move |totals, code, missed| {
+            for (chosen, found) in batch.chosen().iter().zip(matches(&function, code, batch.chosen().len())?) {
+                if found.is_ambiguous() {
+                    missed.insert(chosen.section.service.to_string());
+                } else if found.plain_sum != 0 {
+                    add(totals, &chosen.labels, found.plain_sum);
+                }
             }
-        }
+            Ok(())
+        }));
     }
-    Ok(is_complete.then_some(totals))
+    add_reads(Totals::new(), reads, parallel_reads(&plan.needs)).await
 }
