@@ -36,6 +36,15 @@ func (b *bench) fail(format string, args ...any) {
 	b.say(format, args...)
 }
 
+// checkTarget fails the run if a figure is above its limit, or unknown.
+func (b *bench) checkTarget(name string, value, limit float64) {
+	if value <= limit {
+		b.say("ok   %s: %s, target %g", name, figure(value), limit)
+	} else {
+		b.fail("MISS %s: %s, target %g", name, figure(value), limit)
+	}
+}
+
 // rootFolder creates the parent of the folders of the servers on its first call.
 func (b *bench) rootFolder() string {
 	b.mutex.Lock()

@@ -4,7 +4,6 @@ import (
 	"encoding/xml"
 	"fmt"
 	"io"
-	"io/fs"
 	"maps"
 	"net/http"
 	"net/http/httptest"
@@ -48,24 +47,33 @@ func newHeldRound() *heldRound {
 	return &heldRound{requestsByFile: map[string]int{}, ended: make(chan struct{})}
 }
 
-// A countingS3 serves a folder with as much of S3 as a start and queries need. It counts reads and lists.
+// A countingS3 serves a folder with as much of S3 as the server needs. It counts the reads and lists of queries, and the usage
+// of all requests.
 type countingS3 struct {
 	dir   string
 	clock clock
-	// delays gives each read its transferTime. There are no rounds then.
-	delays bool
+	// delays gives each request its transferTime. There are no rounds then.
+	delays atomic.Bool
 	// onRound, unless it is nil, is called at the end of each round.
 	onRound func(number int, r *heldRound)
 	sending atomic.Int64 // answers of ended rounds that are not yet written
+	usage   usageMeter
+	// emptyBlocks are the sorted ids of blocks that have a folder in listings, but no objects.
+	emptyBlocks     []string
+	emptyBlockReads atomic.Int64
+	// files makes each change of an object atomic.
+	files sync.RWMutex
 
 	mutex sync.Mutex
 	reads bucketReads
 	round *heldRound // nil if requests are not held
 }
 
-// serve makes this the bucket of a stopped server, until the end of the run.
-func (c *countingS3) serve(s *server) {
-	listener := httptest.NewServer(c)
+// serve makes this the bucket of a stopped server, until the end of the run. It can be that of several.
+func (c *countingS3) serve(s *server) { c.serveThrough(s, c) }
+
+func (c *countingS3) serveThrough(s *server, handler http.Handler) {
+	listener := httptest.NewServer(handler)
 	s.bench.onClose(func() { listener.Listener.Close() })
 	s.storeFlags = append(s3Flags(listener.Listener.Addr().String(), c.dir), "-ingester.log-copy=none")
 }
@@ -84,7 +92,7 @@ func (c *countingS3) count(s *server, work func()) bucketReads {
 	c.mutex.Lock()
 	c.reads = bucketReads{}
 	c.mutex.Unlock()
-	if c.delays {
+	if c.delays.Load() {
 		work()
 	} else {
 		c.inRounds(s, work)
@@ -145,7 +153,7 @@ func (c *countingS3) read(key string, bytes int64, answer func()) {
 	if held := c.note(fileOfKey(key), bytes); held != nil {
 		<-held.ended
 		defer c.sending.Add(-1)
-	} else if c.delays {
+	} else if c.delays.Load() {
 		c.clock.sleep(transferTime(bytes))
 	}
 	answer()
@@ -201,68 +209,100 @@ func refuse(w http.ResponseWriter, status int, code string) {
 
 func (c *countingS3) path(key string) string { return filepath.Join(c.dir, filepath.Clean("/"+key)) }
 
-func (c *countingS3) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (c *countingS3) ServeHTTP(w http.ResponseWriter, r *http.Request) { c.answer(w, r, &c.usage) }
+
+func (c *countingS3) answer(w http.ResponseWriter, r *http.Request, usage *usageMeter) {
 	key, query := strings.TrimPrefix(r.URL.Path, "/"+filepath.Base(c.dir)), r.URL.Query()
-	path := c.path(key)
+	body, err := io.ReadAll(r.Body)
+	if err != nil {
+		return // the process has ended
+	}
+	usage.open.Add(1)
+	defer usage.open.Add(-1)
 	w.Header().Set("ETag", `"1"`)
 	switch {
 	case query.Has("list-type"):
-		list := c.list(query.Get("prefix"), query.Get("start-after"), query.Has("delimiter"))
+		after := max(query.Get("start-after"), query.Get("continuation-token"))
+		list := c.list(query.Get("prefix"), after, query.Has("delimiter"))
+		usage.add("/"+query.Get("prefix"), transfer{requests: 1, readBytes: int64(len(list))})
 		c.read(key, int64(len(list)), func() { fmt.Fprint(w, list) })
 	case query.Has("uploads"):
 		fmt.Fprint(w, "<InitiateMultipartUploadResult><UploadId>1</UploadId></InitiateMultipartUploadResult>")
 	case query.Has("delete"):
 		var request struct{ Object []struct{ Key string } }
-		check(xml.NewDecoder(r.Body).Decode(&request))
+		check(xml.Unmarshal(body, &request))
+		c.write("/"+request.Object[0].Key, 0, usage)
 		fmt.Fprint(w, "<DeleteResult>")
 		for _, object := range request.Object {
-			os.Remove(c.path(object.Key))
+			c.remove(object.Key)
 			fmt.Fprintf(w, "<Deleted><Key>%s</Key></Deleted>", object.Key)
 		}
 		fmt.Fprint(w, "</DeleteResult>")
 	case r.Method == http.MethodPost:
 		fmt.Fprint(w, `<CompleteMultipartUploadResult><ETag>"1"</ETag></CompleteMultipartUploadResult>`)
 	case r.Method == http.MethodPut: // only the self-test uploads in parts, and it has one
-		if _, err := os.Stat(path); err == nil && r.Header.Get("If-None-Match") == "*" {
+		c.write(key, int64(len(body)), usage)
+		if !c.put(key, body, r.Header.Get("If-None-Match") == "*") {
 			refuse(w, http.StatusPreconditionFailed, "PreconditionFailed")
 			return
 		}
-		check(os.MkdirAll(filepath.Dir(path), 0o755))
-		os.Remove(path) // it may be a hard link
-		check(os.WriteFile(path, must(io.ReadAll(r.Body)), 0o644))
+		usage.noteObject(key, body)
 	case r.Method == http.MethodDelete:
-		os.Remove(path)
+		c.write(key, 0, usage)
+		c.remove(key)
 		w.WriteHeader(http.StatusNoContent)
 	default:
-		file, err := os.Open(path)
-		if err != nil {
-			c.read(key, 0, func() { refuse(w, http.StatusNotFound, "NoSuchKey") })
-			return
-		}
-		defer file.Close()
-		w.Header().Set("Content-Type", "application/octet-stream")
-		info := must(file.Stat())
-		c.read(key, answerBytes(r, info.Size()), func() { http.ServeContent(w, r, "", info.ModTime(), file) })
+		c.get(w, r, key, usage)
 	}
 }
 
-// list answers in one page. The prefix is a folder.
-func (c *countingS3) list(prefix, after string, folders bool) string {
-	var entries []string
-	filepath.WalkDir(c.path(prefix), func(path string, entry fs.DirEntry, err error) error {
-		key := strings.TrimPrefix(path, c.dir+"/")
-		if err != nil || entry.IsDir() || key <= after {
-			return nil
+func (c *countingS3) get(w http.ResponseWriter, r *http.Request, key string, usage *usageMeter) {
+	c.files.RLock()
+	file, err := os.Open(c.path(key))
+	c.files.RUnlock()
+	if err != nil {
+		usage.add(key, transfer{requests: 1})
+		if c.isInEmptyBlock(key) {
+			c.emptyBlockReads.Add(1)
 		}
-		if folder, _, isDeeper := strings.Cut(strings.TrimPrefix(key, prefix), "/"); isDeeper && folders {
-			entries = append(entries, "<CommonPrefixes><Prefix>"+prefix+folder+"/</Prefix></CommonPrefixes>")
-			return fs.SkipDir
-		} else if info, err := entry.Info(); err == nil {
-			entries = append(entries, fmt.Sprintf("<Contents><Key>%s</Key><Size>%d</Size><LastModified>%s</LastModified></Contents>",
-				key, info.Size(), info.ModTime().UTC().Format(time.RFC3339)))
-		}
-		return nil
-	})
-	slices.Sort(entries)
-	return "<ListBucketResult>" + strings.Join(slices.Compact(entries), "") + "</ListBucketResult>"
+		c.read(key, 0, func() { refuse(w, http.StatusNotFound, "NoSuchKey") })
+		return
+	}
+	defer file.Close()
+	w.Header().Set("Content-Type", "application/octet-stream")
+	info := must(file.Stat())
+	bytes := answerBytes(r, info.Size())
+	usage.add(key, transfer{requests: 1, readBytes: bytes})
+	c.read(key, bytes, func() { http.ServeContent(w, r, "", info.ModTime(), file) })
+}
+
+// write counts a request that changes the bucket, and returns when its time has come.
+func (c *countingS3) write(key string, bytes int64, usage *usageMeter) {
+	usage.add(key, transfer{requests: 1, writtenBytes: bytes})
+	if c.delays.Load() {
+		c.clock.sleep(transferTime(bytes))
+	}
+}
+
+// put returns false if the object must be new, but exists.
+func (c *countingS3) put(key string, body []byte, mustBeNew bool) bool {
+	path := c.path(key)
+	c.files.Lock()
+	defer c.files.Unlock()
+	if _, err := os.Stat(path); err == nil && mustBeNew {
+		return false
+	}
+	check(os.MkdirAll(filepath.Dir(path), 0o755))
+	os.Remove(path) // it may be a hard link
+	check(os.WriteFile(path, body, 0o644))
+	return true
+}
+
+// remove also removes the folders that become empty.
+func (c *countingS3) remove(key string) {
+	c.files.Lock()
+	defer c.files.Unlock()
+	for path := c.path(key); path != c.dir && os.Remove(path) == nil; {
+		path = filepath.Dir(path)
+	}
 }

@@ -1,12 +1,15 @@
 package main
 
 import (
+	"encoding/xml"
 	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -53,7 +56,7 @@ func TestReadsSideBySideAreOneRoundThatWaitsForTheLargest(t *testing.T) {
 func TestADelayingBucketSleepsInsteadOfCountingRounds(t *testing.T) {
 	clock := &instantClock{}
 	bucket, url, s := testBucket(t, clock)
-	bucket.delays = true
+	bucket.delays.Store(true)
 	got := bucket.count(s, func() { must(newClient("").get(url)) })
 	if slept := clock.now().Sub(testEnd); got.rounds != 0 || got.requests != 1 || slept != transferTime(5) {
 		t.Errorf("got %+v after %v", got, slept)
@@ -84,5 +87,55 @@ func TestAWriteLeavesTheOriginalOfALinkedBucket(t *testing.T) {
 	bucket.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodPut, url, strings.NewReader("new")))
 	if written, kept := must(os.ReadFile(bucket.path(testKey))), must(os.ReadFile(other+testKey)); string(written) != "new" || string(kept) != "12345" {
 		t.Errorf("the bucket has %q, and the other folder %q", written, kept)
+	}
+}
+
+func TestAListingHasPagesWithStoredAndEmptyBlocks(t *testing.T) {
+	bucket, _, _ := testBucket(t, systemClock{})
+	want := []string{blocksPrefix + "1/"}
+	for i := range uint64(2 * keysPerPage) {
+		bucket.emptyBlocks = append(bucket.emptyBlocks, ulidDigits(i, 3))
+		want = append(want, blocksPrefix+ulidDigits(i, 3)+"/")
+	}
+	slices.Sort(want)
+	var got []string
+	pages := 0
+	for after := ""; pages == 0 || after != ""; pages++ {
+		var page struct {
+			NextContinuationToken string
+			Folders               []string `xml:"CommonPrefixes>Prefix"`
+		}
+		check(xml.Unmarshal([]byte(bucket.list(blocksPrefix, after, true)), &page))
+		got, after = append(got, page.Folders...), page.NextContinuationToken
+	}
+	if pages != 3 || !slices.Equal(got, want) {
+		t.Errorf("got %d folders in %d pages, want %d in 3", len(got), pages, len(want))
+	}
+	if objects := bucket.keysAfter("anonymous/", "", false, keysPerPage); !slices.Equal(objects, []string{testKey[1:]}) {
+		t.Errorf("got the objects %v", objects)
+	}
+	if bucket.remove(testKey); len(bucket.keysAfter("", "", true, keysPerPage)) > 0 {
+		t.Error("a folder without objects is listed")
+	}
+}
+
+func TestOneOfConcurrentCreationsCommitsABlock(t *testing.T) {
+	bucket, _, _ := testBucket(t, systemClock{})
+	const meta = `{"level": 1}`
+	var created atomic.Int64
+	got := bucket.usage.measure(func() {
+		parallel(8, upTo(8), func(int) {
+			request := httptest.NewRequest(http.MethodPut, "/bench/anonymous/blocks/2/meta.json", strings.NewReader(meta))
+			request.Header.Set("If-None-Match", "*")
+			answer := httptest.NewRecorder()
+			if bucket.ServeHTTP(answer, request); answer.Code == http.StatusOK {
+				created.Add(1)
+			}
+		})
+	})
+	want := bucketUsage{newBlocks: [maxLevel + 1]int{1: 1}}
+	want.areas[inBlocks] = transfer{requests: 8, writtenBytes: 8 * int64(len(meta))}
+	if created.Load() != 1 || got != want {
+		t.Errorf("%d requests have created the object, with the usage %+v", created.Load(), got)
 	}
 }

@@ -28,6 +28,7 @@ var scenarios = []scenario{
 	{"scale", "how concurrent queries spread over queriers and store-gateways", declareScale},
 	{"faults", "pushes and queries while one process of each role is killed, paused or cut off from the bucket; overload", declareFaults},
 	{"tenants", "requests to the bucket, blocks, memory and the time of a stop for 500 small tenants", declareTenants},
+	{"upkeep", "flushes, compaction, summaries and cleanup of one tenant with up to 10,000 services, on a scaled model", declareUpkeep},
 	{"regressions", "CPU of the search for regressions, against that of the pushes", declareRegressions},
 	{"rollout", "the time until a slower version is reported, in real time", declareRollout},
 	{"truth", "CPU time of real applications: by the kernel, by their SDKs, and as the server shows it", declareTruth},

@@ -55,6 +55,8 @@ func TestWrongUsageIsExplained(t *testing.T) {
 	checkRun(t, "faults -binary x -roles querier,typo", 2, `unknown role "typo"`)
 	checkRun(t, "faults -binary x -overload typo", 1, "first, only or none")
 	checkRun(t, "tenants -url x", 1, "starts its own cluster")
+	checkRun(t, "upkeep -url x", 1, "starts its own processes")
+	checkRun(t, "upkeep -binary x -services 100,many", 2, "positive numbers")
 	checkRun(t, "fleet -binary x -shape round", 1, `unknown shape "round"`)
 }
 

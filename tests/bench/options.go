@@ -33,7 +33,7 @@ type target struct {
 	defaultLimits bool // the limits of age and rate are not lifted
 	scraper       *scraper
 	redundant     bool       // each role has a second process, and each process has its own link to the bucket
-	writersOnly   bool       // a cluster has only its distributor and its ingesters
+	onlyRoles     []string   // the targets of the processes of an incomplete cluster, whose start awaits no cleanup
 	ingesterCPU   []cpuGroup // one for each ingester, or none
 
 	url, tenant string

@@ -43,17 +43,27 @@ type upload struct {
 // push sends one request and records the result. A refusal is not repeated. The latency counts from the time at
 // which the request was due, if it has one, so that a slow server cannot hide its queue by delaying the generator.
 func (s *server) push(due time.Time, uploads ...upload) {
-	var request []byte
-	records := make([]record, len(uploads))
-	for i, u := range uploads {
-		request = putSeries(request, u.series.labels, u.pprof.gzip(u.at, u.mapping))
-		records[i] = record{series: u.series, timeMS: u.at.UnixMilli(), types: u.pprof.types, cpuNanos: u.pprof.cpuNanos, watch: u.watch}
-	}
+	request, records := pushRequest(uploads)
 	if due.IsZero() {
 		due = s.bench.clock.now()
 	}
 	_, err := s.send("distributor", "/push.v1.PusherService/Push", typeProto, request)
 	s.ledger.add(records, len(request), s.bench.clock.now().Sub(due), err)
+}
+
+func pushRequest(uploads []upload) (request []byte, records []record) {
+	for _, u := range uploads {
+		request = putSeries(request, u.series.labels, u.pprof.gzip(u.at, u.mapping))
+		records = append(records, record{series: u.series, timeMS: u.at.UnixMilli(), types: u.pprof.types, cpuNanos: u.pprof.cpuNanos, watch: u.watch})
+	}
+	return request, records
+}
+
+// mustPush records the profiles of one request, and aborts the run unless the server accepts it in the end.
+func (s *server) mustPush(uploads ...upload) {
+	request, records := pushRequest(uploads)
+	check(s.pushPatiently(request))
+	s.ledger.add(records, len(request), 0, nil)
 }
 
 // pushPatiently repeats a request that a busy server refuses. Its profiles count once.

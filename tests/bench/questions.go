@@ -57,7 +57,8 @@ func declareQuestions(flags *flag.FlagSet) func(*bench) {
 		b.say("# %d pods, %d services; now is %d; span %s, trace %s; %s", f.Pods, f.Services, f.now().UnixMilli(), spanID(span), traceID, b.binary)
 
 		s := historyServer(b, "asked")
-		a := &asker{fleet: f, server: s, bucket: &countingS3{dir: s.bucketDir(), clock: b.clock, delays: *delay}, oneByOne: *oneByOne}
+		a := &asker{fleet: f, server: s, bucket: &countingS3{dir: s.bucketDir(), clock: b.clock}, oneByOne: *oneByOne}
+		a.bucket.delays.Store(*delay)
 		if *trace {
 			a.bucket.onRound = b.printRound
 		}
@@ -130,7 +131,7 @@ func (a *asker) play(q question) (all, main expense) {
 }
 
 func (a *asker) wait(e expense) string {
-	if a.bucket.delays {
+	if a.bucket.delays.Load() {
 		return figure(e.wallMS / 1e3)
 	}
 	return figure(e.waitMS() / 1e3)
@@ -138,7 +139,7 @@ func (a *asker) wait(e expense) string {
 
 func (a *asker) print(name string, e expense, mainWait, againWait string) {
 	rounds := fmt.Sprint(e.rounds)
-	if a.bucket.delays {
+	if a.bucket.delays.Load() {
 		rounds = "-"
 	}
 	a.server.bench.say("%s", tableRow(name, figure(e.cpuMS/1e3), figure(float64(e.bytes)/1e6), fmt.Sprint(e.requests), rounds,

@@ -29,13 +29,6 @@ var roundTargets = []struct {
 
 // checkTargets prints the figures that do not depend on the speed of the machine, as far as their questions were asked.
 func checkTargets(b *bench, results map[string]expense) {
-	report := func(name string, value, limit float64) {
-		if value <= limit {
-			b.say("ok   %s: %s, target %g", name, figure(value), limit)
-		} else {
-			b.fail("MISS %s: %s, target %g", name, figure(value), limit)
-		}
-	}
 	b.say("")
 	for _, t := range ratioTargets {
 		question, hasQuestion := results[t.question]
@@ -47,13 +40,13 @@ func checkTargets(b *bench, results map[string]expense) {
 		if t.of == "CPU" {
 			ratio = question.cpuMS / base.cpuMS
 		}
-		report(fmt.Sprintf("%s of %q to %q", t.of, t.question, t.base), ratio, t.limit)
+		b.checkTarget(fmt.Sprintf("%s of %q to %q", t.of, t.question, t.base), ratio, t.limit)
 	}
 	for _, t := range roundTargets {
 		names := slices.DeleteFunc(slices.Sorted(maps.Keys(results)), func(name string) bool { return !strings.HasPrefix(name, t.client) })
 		if len(names) > 0 {
 			worst := slices.MaxFunc(names, func(a, b string) int { return results[a].rounds - results[b].rounds })
-			report(fmt.Sprintf("the most round trips, of %q", worst), float64(results[worst].rounds), t.limit)
+			b.checkTarget(fmt.Sprintf("the most round trips, of %q", worst), float64(results[worst].rounds), t.limit)
 		}
 	}
 }

@@ -120,8 +120,15 @@ func (s *server) send(role, path, contentType string, body []byte) (response, er
 	return s.client.send(s.urlOf(role)+path, contentType, body)
 }
 
+func (s *server) writers() []string {
+	return append([]string{"distributor"}, slices.Repeat([]string{"ingester"}, s.ingesters)...)
+}
+
 // roles returns the target of each process, in the order in which they stop.
 func (s *server) roles() []string {
+	if s.onlyRoles != nil {
+		return s.onlyRoles
+	}
 	if s.scraper != nil {
 		return []string{"distributor", "ingester,querier,query-frontend,compactor,store-gateway"}
 	}
@@ -132,15 +139,11 @@ func (s *server) roles() []string {
 		return slices.Concat([]string{"distributor", "distributor"}, slices.Repeat([]string{"ingester"}, s.ingesters),
 			[]string{"query-frontend", "query-frontend", "querier", "querier", "compactor", "compactor", "store-gateway", "store-gateway"})
 	}
-	writers := append([]string{"distributor"}, slices.Repeat([]string{"ingester"}, s.ingesters)...)
-	if s.writersOnly {
-		return writers
-	}
 	readers := []string{"querier,query-frontend"}
 	if s.queriers > 0 {
 		readers = append([]string{"query-frontend"}, slices.Repeat([]string{"querier"}, s.queriers)...)
 	}
-	return slices.Concat(writers, readers, []string{"compactor"}, slices.Repeat([]string{"store-gateway"}, max(s.storeGateways, 1)))
+	return slices.Concat(s.writers(), readers, []string{"compactor"}, slices.Repeat([]string{"store-gateway"}, max(s.storeGateways, 1)))
 }
 
 type compaction bool
@@ -164,7 +167,7 @@ func (s *server) start(compaction compaction) {
 	}
 	for i, role := range roles {
 		name := role
-		if first := slices.Index(roles, role); s.redundant || role == "ingester" || role == "querier" || role == "store-gateway" {
+		if first := slices.Index(roles, role); s.redundant || slices.Contains(s.onlyRoles, "compactor") || role == "ingester" || role == "querier" || role == "store-gateway" {
 			name = fmt.Sprint(role, "-", i-first+1)
 		}
 		args := []string{"-target=" + role,
@@ -177,7 +180,10 @@ func (s *server) start(compaction compaction) {
 				"-distributor.ingestion-rate-limit-mb=100000", "-distributor.ingestion-burst-size-mb=100000")
 		}
 		if len(roles) > 1 {
-			args = append(args, "-memberlist.join="+seeds, "-ingester.lifecycler.addr=127.0.0.1")
+			args = append(args, "-memberlist.join="+seeds)
+		}
+		if role != "all" {
+			args = append(args, "-ingester.lifecycler.addr=127.0.0.1")
 		}
 		if memoryBytes := s.memoryOf(role); memoryBytes > 0 {
 			args = append(args, fmt.Sprint("-memory-limit=", memoryBytes))
@@ -213,7 +219,7 @@ func (s *server) start(compaction compaction) {
 	if len(roles) > 1 {
 		b.clock.sleep(2 * time.Second) // until all members know each other
 	}
-	if s.writersOnly {
+	if s.onlyRoles != nil {
 		return
 	}
 	// The first cleanup would otherwise be counted as a cost of what follows.

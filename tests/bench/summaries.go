@@ -89,11 +89,14 @@ func (s *server) checkSummaries(start time.Time) {
 }
 
 // ulidPrefix returns the characters of a ULID that are its time.
-func ulidPrefix(t time.Time) string {
+func ulidPrefix(t time.Time) string { return ulidDigits(uint64(t.UnixMilli()), 10) }
+
+// ulidDigits encodes the lowest bits of a number, five in each digit.
+func ulidDigits(number uint64, count int) string {
 	const digits = "0123456789ABCDEFGHJKMNPQRSTVWXYZ"
-	var prefix []byte
-	for shift := 45; shift >= 0; shift -= 5 {
-		prefix = append(prefix, digits[t.UnixMilli()>>shift&31])
+	var text []byte
+	for shift := 5 * (count - 1); shift >= 0; shift -= 5 {
+		text = append(text, digits[number>>shift&31])
 	}
-	return string(prefix)
+	return string(text)
 }

@@ -28,7 +28,8 @@ func declareTenants(flags *flag.FlagSet) func(*bench) {
 			abortf("this scenario starts its own cluster, so it does not take -url")
 		}
 		s, requests := &server{target: b.target, bench: b}, &requestCounts{}
-		s.ingesters, s.writersOnly = cmp.Or(s.ingesters, 3), true
+		s.ingesters = cmp.Or(s.ingesters, 3)
+		s.onlyRoles = s.writers()
 		s.flags = slices.Concat([]string{"-auth.multitenancy-enabled=true"}, s.flags)
 		s.useFolder(b.folder())
 		s.s3Address = b.startProxy(b.startS3(s.bucketDir(), s.s3Delay, filepath.Join(s.dir, "s3.log")), requests.admit)
