@@ -61,7 +61,9 @@ impl RequestHandler for Querier {
     async fn run(&self, request: Bytes, priority: Priority) -> Result<Answer<Bytes>, Fault> {
         let (mut limits, request) = decode_request(&request)?;
         limits.priority = priority;
-        let answer = Session::new(self.reader.clone(), Arc::new(limits), self.max_bytes).answer(request).await?;
+        let answer =
+            flamestore_analysis::answer(Session::new(self.reader.clone(), Arc::new(limits), self.max_bytes), request)
+                .await?;
         let (response, rest) = answer.split();
         let encoded = encode_response(&response)?;
         Ok(rest.map(|()| encoded.into()))

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use flamestore_analysis::{AnyRequest, AnyResponse, QueryLimits, RemoteQuerier, Session};
+use flamestore_analysis::{AnyRequest, AnyResponse, ExpiredRequest, QueryLimits, RemoteQuerier, Session};
 use flamestore_contract::Answer;
 use flamestore_model::{Completeness, Fault, FaultId, Missing};
 use flamestore_remote::{Failover, RunOutput, SignsOfLife, can_try_another};
@@ -108,13 +108,18 @@ impl QuerierPool {
 
     async fn run_here(&self, limits: &Arc<QueryLimits>, request: AnyRequest) -> Result<Answer<AnyResponse>, Fault> {
         let Context { peers, config, .. } = &*self.context;
-        Session::new(peers.local.querier.get()?, limits.clone(), config.querier.max_query_bytes).answer(request).await
+        flamestore_analysis::answer(
+            Session::new(peers.local.querier.get()?, limits.clone(), config.querier.max_query_bytes),
+            request,
+        )
+        .await
     }
 }
 
 #[async_trait]
 impl RemoteQuerier for QuerierPool {
-    async fn completeness(&self, limits: &Arc<QueryLimits>, request: AnyRequest) -> Result<Completeness, Fault> {
+    async fn completeness(&self, limits: &Arc<QueryLimits>, request: ExpiredRequest) -> Result<Completeness, Fault> {
+        let request = AnyRequest::from(request);
         // The request that asks already has a slot of this process.
         let answer = match self.context.me().has(Role::Querier) {
             true => self.run_here(limits, request).await?,

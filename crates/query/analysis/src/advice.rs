@@ -1,6 +1,6 @@
 //! Handles `/api/v1/advice`: well-known waste, which needs no baseline. See docs/using/advice.md.
 //!
-//! [`rules`] has the functions that show waste. Their costs in all services come from [`Session::costs`], and so from summaries.
+//! [`rules`] has the functions that show waste. Their costs in all services come from [`answer_costs`](crate::costs::answer_costs), and so from summaries.
 //! Only the services in which these are large enough are suspects. [`stacks`] reads some slices of their time, and finds the
 //! callers and the work that lasts.
 
@@ -16,6 +16,7 @@ use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::measure::{Gauge, Measure};
 use flamestore_model::time::HOUR_MS;
 use flamestore_model::{Fault, FaultId, Matcher, QueryText, Selector, TimeRange, TypeWanted};
+use flamestore_plan::{MAX_MERGES, Session, finished, with_origins};
 use flamestore_report::advice::{Advice, AdviceReport};
 use flamestore_report::costs::{CostRow, RowCost};
 use flamestore_report::regressions::CORES;
@@ -23,12 +24,10 @@ use flamestore_tasks::blocking;
 use futures::{FutureExt, StreamExt};
 use serde::{Deserialize, Serialize};
 
-use crate::costs::CostsRequest;
-use crate::origins::with_origins;
-use crate::quantities::{finished, quantity_query, without_end};
+use crate::costs::{CostsRequest, cost_reports};
+use crate::quantities::{quantity_query, without_end};
 use crate::select::CheckedSelect;
-use crate::session::{MAX_MERGES, Session};
-use crate::types::TypesRequest;
+use crate::types::{TypesRequest, answer_types};
 pub use rules::GARBAGE_COLLECTION;
 use rules::{RULES, UNKNOWN_CODE, WITHOUT_CODE};
 pub(crate) use rules::{Remedy, has_rules, remedy_of, rule_of};
@@ -87,173 +86,176 @@ impl AdviceRequest {
     }
 }
 
-impl Session {
-    pub(crate) async fn advice(&self, request: AdviceRequest) -> Result<AdviceReport, Fault> {
-        let [waste, costs] = self.cost_reports([request.costs_by(BY_WASTE), request.costs_by("service")]).await?;
-        if waste.unit != CORES {
-            return Err(Fault::invalid(format!(
-                "advice is about CPU time, but the query has {}: omit its type",
-                waste.unit
-            )));
+pub(crate) async fn answer_advice(session: &Session, request: AdviceRequest) -> Result<AdviceReport, Fault> {
+    let [waste, costs] = cost_reports(session, [request.costs_by(BY_WASTE), request.costs_by("service")]).await?;
+    if waste.unit != CORES {
+        return Err(Fault::invalid(format!(
+            "advice is about CPU time, but the query has {}: omit its type",
+            waste.unit
+        )));
+    }
+    let services: BTreeMap<&str, &CostRow> = costs.rows.iter().map(|row| (&*row.name, row)).collect();
+    let CostsRequest { from_ms, until_ms, offset_ms, .. } = request.costs;
+    let mut report = AdviceReport {
+        from_ms: from_ms.saturating_sub(offset_ms),
+        until_ms: until_ms.saturating_sub(offset_ms),
+        services: costs.matched,
+        ..AdviceReport::default()
+    };
+    let uncounted = costs.left_out.iter().flat_map(|left_out| &left_out.services);
+    report.not_judged.extend(uncounted.filter(|name| !services.contains_key(&***name)).cloned());
+    let is_short = |row: &&CostRow| !request.is_whole && (row.is_short_run || costs.seconds * 1e3 < MIN_DATA_MS as f64);
+    report.not_judged.extend(costs.rows.iter().filter(is_short).map(|row| row.name.clone()));
+
+    let range =
+        session.limits.checked(from_ms, until_ms)?.and_then(|range| session.limits.moved_back(range, offset_ms));
+    let without_code = rows_of(WITHOUT_CODE, &waste.rows);
+    let suspects = suspects(&waste.rows, &without_code, &services);
+    let mut reads = Vec::new();
+    if let Some(range) = range {
+        for service in suspects.iter().take(MAX_SUSPECTS) {
+            reads.push(advice_for(session, service, &request, range).boxed());
         }
-        let services: BTreeMap<&str, &CostRow> = costs.rows.iter().map(|row| (&*row.name, row)).collect();
-        let CostsRequest { from_ms, until_ms, offset_ms, .. } = request.costs;
-        let mut report = AdviceReport {
-            from_ms: from_ms.saturating_sub(offset_ms),
-            until_ms: until_ms.saturating_sub(offset_ms),
-            services: costs.matched,
-            ..AdviceReport::default()
+    }
+    let mut answers = futures::stream::iter(reads).buffered(MAX_MERGES);
+    for service in suspects {
+        let Some(answer) = answers.next().await else {
+            report.skipped.push(service.name.clone());
+            continue;
         };
-        let uncounted = costs.left_out.iter().flat_map(|left_out| &left_out.services);
-        report.not_judged.extend(uncounted.filter(|name| !services.contains_key(&***name)).cloned());
-        let is_short =
-            |row: &&CostRow| !request.is_whole && (row.is_short_run || costs.seconds * 1e3 < MIN_DATA_MS as f64);
-        report.not_judged.extend(costs.rows.iter().filter(is_short).map(|row| row.name.clone()));
+        match answer {
+            Ok(Some(items)) => report.advice.extend(items),
+            Ok(None) => report.not_judged.push(service.name.clone()),
+            Err(fault) if fault.id == FaultId::MergeTooLarge => report.skipped.push(service.name.clone()),
+            Err(fault) => return Err(fault),
+        }
+    }
+    report.not_judged.sort_unstable();
+    report.not_judged.dedup();
+    let unknown = rows_of(UNKNOWN_CODE, &waste.rows);
+    for CostRow { name, cost, .. } in &costs.rows {
+        if report.not_judged.binary_search(name).is_ok() || report.skipped.contains(name) {
+            continue;
+        }
+        let with_code = cost.total - without_code.get(&**name).map_or(0.0, |it| it.total);
+        if unknown.get(&**name).is_some_and(|it| it.own > MAX_UNKNOWN_SHARE * with_code) {
+            report.with_unknown_code.push(name.clone());
+        } else {
+            report.judged += 1;
+        }
+    }
+    report.advice.sort_by(|a, b| b.cost.total_cmp(&a.cost));
+    report.matched = report.advice.len();
+    report.advice.truncate(request.limit);
+    Ok(report)
+}
 
-        let range = self.limits.checked(from_ms, until_ms)?.and_then(|range| self.limits.moved_back(range, offset_ms));
-        let without_code = rows_of(WITHOUT_CODE, &waste.rows);
-        let suspects = suspects(&waste.rows, &without_code, &services);
-        let mut reads = Vec::new();
-        if let Some(range) = range {
-            for service in suspects.iter().take(MAX_SUSPECTS) {
-                reads.push(self.advice_for(service, &request, range).boxed());
-            }
+/// Returns `None` if the service has too few profiles.
+async fn advice_for(
+    session: &Session,
+    service: &CostRow,
+    AdviceRequest { costs: request, is_whole, .. }: &AdviceRequest,
+    range: TimeRange,
+) -> Result<Option<Vec<Advice>>, Fault> {
+    let selector = request.selector.clone();
+    let of_service = Matcher::equal(SERVICE_NAME, &service.name);
+    let selector = if selector.matchers.contains(&of_service) { selector } else { selector.and(of_service) };
+    let wanted = select_type(session, request.profile_type.clone(), &selector, range).await?;
+    let Gauge::Cores(unit_seconds) = Gauge::of_type(&wanted.profile_type) else { return Ok(None) };
+    // Only summaries remain of older times, and they have no stacks.
+    let from_nanos = range.from_nanos.max(session.limits.profiles_from_ms().saturating_mul(1_000_000));
+    let readable = TimeRange { from_nanos, ..range };
+    if readable.is_empty() {
+        return Ok(None);
+    }
+    let data = quantity_query(&wanted, readable, Some(readable), QuantityOptions::default());
+    let data = finished(session.read(Query::Quantities(data)).await?).await?.total.summary;
+    let ranges = if *is_whole { vec![readable] } else { slices(&data) };
+    let mut slices = Vec::new();
+    each_tree(session, &wanted, &ranges, &service.name, Slice::of, |slice| slices.push(slice)).await?;
+    let Some(found) = lasting_waste(&slices, unit_seconds, *is_whole) else { return Ok(None) };
+
+    let is_sampled = readable != range || (!is_whole && data.last_ms - data.first_ms > SLICES * MAX_SLICE_MS);
+    let mut items = Vec::new();
+    for Waste { rule, function, pattern, caller, other_callers, share } in found {
+        if share * data.per_instance * unit_seconds < MIN_INSTANCE_CORES
+            && share * data.mean * unit_seconds < MIN_SERVICE_CORES
+        {
+            continue;
         }
-        let mut answers = futures::stream::iter(reads).buffered(MAX_MERGES);
-        for service in suspects {
-            let Some(answer) = answers.next().await else {
-                report.skipped.push(service.name.clone());
-                continue;
-            };
-            match answer {
-                Ok(Some(items)) => report.advice.extend(items),
-                Ok(None) => report.not_judged.push(service.name.clone()),
-                Err(fault) if fault.id == FaultId::MergeTooLarge => report.skipped.push(service.name.clone()),
-                Err(fault) => return Err(fault),
-            }
-        }
-        report.not_judged.sort_unstable();
-        report.not_judged.dedup();
-        let unknown = rows_of(UNKNOWN_CODE, &waste.rows);
-        for CostRow { name, cost, .. } in &costs.rows {
-            if report.not_judged.binary_search(name).is_ok() || report.skipped.contains(name) {
-                continue;
-            }
-            let with_code = cost.total - without_code.get(&**name).map_or(0.0, |it| it.total);
-            if unknown.get(&**name).is_some_and(|it| it.own > MAX_UNKNOWN_SHARE * with_code) {
-                report.with_unknown_code.push(name.clone());
+        let stacks_with =
+            [Some(function.clone()), caller.clone().filter(|_| other_callers == 0)].into_iter().flatten().collect();
+        let is_collection = rule.id == GARBAGE_COLLECTION;
+        items.push(Advice {
+            service: service.name.clone(),
+            rule: rule.id.to_owned(),
+            title: rule.title.to_owned(),
+            function,
+            caller: if is_collection {
+                read_allocator(session, &selector, &service.name, &ranges).await?
             } else {
-                report.judged += 1;
-            }
-        }
-        report.advice.sort_by(|a, b| b.cost.total_cmp(&a.cost));
-        report.matched = report.advice.len();
-        report.advice.truncate(request.limit);
-        Ok(report)
+                caller
+            },
+            other_callers,
+            cost: share * service.cost.total,
+            cost_while_running: share * data.mean * unit_seconds,
+            share,
+            is_estimate: service.is_estimate || is_sampled,
+            remedy: rule.remedy.to_owned(),
+            profile_type: wanted.profile_type.to_string(),
+            query: format!("{}{selector}", wanted.profile_type),
+            stacks_with,
+            function_pattern: pattern,
+            link: String::new(),
+        });
     }
+    Ok(Some(items))
+}
 
-    /// Returns `None` if the service has too few profiles.
-    async fn advice_for(
-        &self,
-        service: &CostRow,
-        AdviceRequest { costs: request, is_whole, .. }: &AdviceRequest,
-        range: TimeRange,
-    ) -> Result<Option<Vec<Advice>>, Fault> {
-        let selector = request.selector.clone();
-        let of_service = Matcher::equal(SERVICE_NAME, &service.name);
-        let selector = if selector.matchers.contains(&of_service) { selector } else { selector.and(of_service) };
-        let wanted = self.select_type(request.profile_type.clone(), &selector, range).await?;
-        let Gauge::Cores(unit_seconds) = Gauge::of_type(&wanted.profile_type) else { return Ok(None) };
-        // Only summaries remain of older times, and they have no stacks.
-        let from_nanos = range.from_nanos.max(self.limits.profiles_from_ms().saturating_mul(1_000_000));
-        let readable = TimeRange { from_nanos, ..range };
-        if readable.is_empty() {
-            return Ok(None);
-        }
-        let data = quantity_query(&wanted, readable, Some(readable), QuantityOptions::default());
-        let data = finished(self.read(Query::Quantities(data)).await?).await?.total.summary;
-        let ranges = if *is_whole { vec![readable] } else { slices(&data) };
-        let mut slices = Vec::new();
-        self.each_tree(&wanted, &ranges, &service.name, Slice::of, |slice| slices.push(slice)).await?;
-        let Some(found) = lasting_waste(&slices, unit_seconds, *is_whole) else { return Ok(None) };
-
-        let is_sampled = readable != range || (!is_whole && data.last_ms - data.first_ms > SLICES * MAX_SLICE_MS);
-        let mut items = Vec::new();
-        for Waste { rule, function, pattern, caller, other_callers, share } in found {
-            if share * data.per_instance * unit_seconds < MIN_INSTANCE_CORES
-                && share * data.mean * unit_seconds < MIN_SERVICE_CORES
-            {
-                continue;
-            }
-            let stacks_with =
-                [Some(function.clone()), caller.clone().filter(|_| other_callers == 0)].into_iter().flatten().collect();
-            let is_collection = rule.id == GARBAGE_COLLECTION;
-            items.push(Advice {
-                service: service.name.clone(),
-                rule: rule.id.to_owned(),
-                title: rule.title.to_owned(),
-                function,
-                caller: if is_collection { self.allocator(&selector, &service.name, &ranges).await? } else { caller },
-                other_callers,
-                cost: share * service.cost.total,
-                cost_while_running: share * data.mean * unit_seconds,
-                share,
-                is_estimate: service.is_estimate || is_sampled,
-                remedy: rule.remedy.to_owned(),
-                profile_type: wanted.profile_type.to_string(),
-                query: format!("{}{selector}", wanted.profile_type),
-                stacks_with,
-                function_pattern: pattern,
-                link: String::new(),
-            });
-        }
-        Ok(Some(items))
+/// Returns the own code that allocates most in the last slice, if the service sends allocations.
+async fn read_allocator(
+    session: &Session,
+    selector: &Selector,
+    service: &str,
+    slices: &[TimeRange],
+) -> Result<Option<String>, Fault> {
+    let Some(last) = slices.last() else { return Ok(None) };
+    let wanted = select_type(session, TypeWanted::Short("alloc_space".to_owned()), selector, *last).await?;
+    let mut allocator = None;
+    if matches!(Gauge::of_type(&wanted.profile_type), Gauge::Rate(Measure::Bytes(_))) {
+        each_tree(session, &wanted, &[*last], service, largest_own_code, |found| allocator = found).await?;
     }
+    Ok(allocator)
+}
 
-    /// Returns the own code that allocates most in the last slice, if the service sends allocations.
-    async fn allocator(
-        &self,
-        selector: &Selector,
-        service: &str,
-        slices: &[TimeRange],
-    ) -> Result<Option<String>, Fault> {
-        let Some(last) = slices.last() else { return Ok(None) };
-        let wanted = self.select_type(TypeWanted::Short("alloc_space".to_owned()), selector, *last).await?;
-        let mut allocator = None;
-        if matches!(Gauge::of_type(&wanted.profile_type), Gauge::Rate(Measure::Bytes(_))) {
-            self.each_tree(&wanted, &[*last], service, largest_own_code, |found| allocator = found).await?;
-        }
-        Ok(allocator)
-    }
+async fn select_type(
+    session: &Session,
+    wanted: TypeWanted,
+    selector: &Selector,
+    range: TimeRange,
+) -> Result<CheckedSelect, Fault> {
+    let chosen =
+        answer_types(session, TypesRequest { wanted, selector: selector.clone(), range: Some(range), shown: None })
+            .await?;
+    Ok(CheckedSelect { type_parts: chosen.parts, ..CheckedSelect::new(chosen.profile_type, selector.clone()) })
+}
 
-    async fn select_type(
-        &self,
-        wanted: TypeWanted,
-        selector: &Selector,
-        range: TimeRange,
-    ) -> Result<CheckedSelect, Fault> {
-        let chosen =
-            self.types(TypesRequest { wanted, selector: selector.clone(), range: Some(range), shown: None }).await?;
-        Ok(CheckedSelect { type_parts: chosen.parts, ..CheckedSelect::new(chosen.profile_type, selector.clone()) })
+/// Reads the tree of each range with its origins, and reduces it at once.
+async fn each_tree<T: Send + 'static>(
+    session: &Session,
+    wanted: &CheckedSelect,
+    ranges: &[TimeRange],
+    service: &str,
+    reduce: fn(Tree) -> T,
+    mut each: impl FnMut(T),
+) -> Result<(), Fault> {
+    let queries = Vec::from_iter(ranges.iter().map(|range| with_origins(wanted.over(*range))));
+    let mut trees = session.read_all(&queries);
+    for _ in ranges {
+        let tree = trees.next_with_origins(service, LibraryTotals::default()).await?;
+        each(blocking(move || reduce(tree)).await?);
     }
-
-    /// Reads the tree of each range with its origins, and reduces it at once.
-    async fn each_tree<T: Send + 'static>(
-        &self,
-        wanted: &CheckedSelect,
-        ranges: &[TimeRange],
-        service: &str,
-        reduce: fn(Tree) -> T,
-        mut each: impl FnMut(T),
-    ) -> Result<(), Fault> {
-        let queries = Vec::from_iter(ranges.iter().map(|range| with_origins(wanted.over(*range))));
-        let mut trees = self.read_all(&queries);
-        for _ in ranges {
-            let tree = trees.next_with_origins(service, LibraryTotals::default()).await?;
-            each(blocking(move || reduce(tree)).await?);
-        }
-        Ok(())
-    }
+    Ok(())
 }
 
 /// Returns the cost of one rule in each service.

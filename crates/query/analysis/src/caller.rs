@@ -4,12 +4,11 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use flamestore_contract::Answer;
-use flamestore_model::{Completeness, Fault, QueryReport, TenantId};
+use flamestore_model::{Fault, QueryReport, TenantId};
+use flamestore_plan::{QueryLimits, ValueRules};
 use flamestore_tasks::Priority;
 
-use crate::limits::QueryLimits;
 use crate::request::{AnyRequest, AnyResponse, QuerierRequest};
-use crate::values::ValueRules;
 
 /// The processes that run requests.
 #[async_trait]
@@ -28,13 +27,6 @@ pub trait Queriers: Send + Sync {
 
     /// The number of slots that the requests of this process use now.
     fn running(&self) -> usize;
-}
-
-/// Answers questions about summaries for a [`Session`](crate::Session) whose reader has only samples.
-#[async_trait]
-pub trait RemoteQuerier: Send + Sync {
-    /// Runs a request, and returns what its answer lacks.
-    async fn completeness(&self, limits: &Arc<QueryLimits>, request: AnyRequest) -> Result<Completeness, Fault>;
 }
 
 /// A client, or a step of background work.

@@ -24,18 +24,17 @@ use flamestore_model::marks::Mark;
 use flamestore_model::measure::MAX_MISPLACED_SHARE;
 use flamestore_model::time::DAY_NANOS;
 use flamestore_model::{Fault, QuantityKind, QueryText, Selector, TimeRange, TypeWanted};
+use flamestore_plan::{Attempt, Interrupt, Planner, Session, execute};
 use flamestore_report::costs::{CostReport, RowCost};
 use flamestore_tasks::blocking;
 use futures::future::try_join_all;
 use serde::{Deserialize, Serialize};
 
 use crate::advice::BY_WASTE;
-use crate::session::Session;
-use crate::summaries::execute::{Attempt, execute};
-use crate::summaries::interrupt::Interrupt;
-use crate::summaries::plan::Planner;
-use frames::Frames;
-use parts::{Part, Parts};
+use crate::types::stored_types;
+use cached::cached_reports;
+use frames::{Frames, add_frames, plan_frames};
+use parts::{Part, Parts, cost_parts};
 use rows::{ALL_BUCKETS, Rank, Side};
 use table::Table;
 
@@ -145,10 +144,10 @@ impl Attempt for Dividing<'_> {
         let mut frames = Vec::new();
         if self.request.rows.needs_frames() {
             for parts in &self.measured.parts {
-                frames.push(Box::pin(session.plan_frames(&self.request, parts.clone(), planner)).await?);
+                frames.push(Box::pin(plan_frames(session, &self.request, parts.clone(), planner)).await?);
             }
         }
-        let mut report = session.add_rows(&self.request, self.measured, &frames).await?;
+        let mut report = add_rows(session, &self.request, self.measured, &frames).await?;
         report.estimated_share = estimated_share(&frames, Side::First, report.total);
         report.earlier_estimated_share =
             estimated_share(&frames, Side::Earlier, report.earlier_total.unwrap_or_default());
@@ -166,112 +165,109 @@ impl Attempt for Dividing<'_> {
     }
 }
 
-impl Session {
-    pub(crate) async fn costs(&self, request: CostsRequest) -> Result<CostReport, Fault> {
-        let [report] = self.cost_reports([request]).await?;
-        Ok(report)
-    }
+pub(crate) async fn answer_costs(session: &Session, request: CostsRequest) -> Result<CostReport, Fault> {
+    let [report] = cost_reports(session, [request]).await?;
+    Ok(report)
+}
 
-    /// Answers requests that differ only in their rows, and not in the label of these.
-    pub(crate) async fn cost_reports<const N: usize>(
-        &self,
-        requests: [CostsRequest; N],
-    ) -> Result<[CostReport; N], Fault> {
-        let CostsRequest { from_ms, until_ms, offset_ms, compare_ms, .. } = requests[0];
-        let asked = self.limits.checked(from_ms, until_ms)?;
-        let moved = |back_ms| self.limits.moved_back(asked?, offset_ms.saturating_add(back_ms));
-        let mut ranges = Vec::from_iter([0].into_iter().chain(compare_ms).map(moved));
-        if let [Some(first), Some(earlier)] = &mut ranges[..]
-            && (WEEK_NANOS..first.nanos()).contains(&earlier.nanos())
-        {
-            *earlier = from_whole_day(*earlier);
-        }
-        let mut reports = Box::pin(self.cached_reports(&requests, &ranges)).await?;
-
-        let profiles_from_ms = self.limits.profiles_from_ms();
-        let has_expired = ranges.iter().flatten().any(|range| range.from_nanos / 1_000_000 < profiles_from_ms);
-        for report in &mut reports {
-            report.profiles_from_ms = has_expired.then_some(profiles_from_ms);
-            report.price = self.limits.prices.get(&report.unit).cloned();
-        }
-        reports.try_into().map_err(|_| Fault::internal("a request for costs has no report"))
+/// Answers requests that differ only in their rows, and not in the label of these.
+pub(crate) async fn cost_reports<const N: usize>(
+    session: &Session,
+    requests: [CostsRequest; N],
+) -> Result<[CostReport; N], Fault> {
+    let CostsRequest { from_ms, until_ms, offset_ms, compare_ms, .. } = requests[0];
+    let asked = session.limits.checked(from_ms, until_ms)?;
+    let moved = |back_ms| session.limits.moved_back(asked?, offset_ms.saturating_add(back_ms));
+    let mut ranges = Vec::from_iter([0].into_iter().chain(compare_ms).map(moved));
+    if let [Some(first), Some(earlier)] = &mut ranges[..]
+        && (WEEK_NANOS..first.nanos()).contains(&earlier.nanos())
+    {
+        *earlier = from_whole_day(*earlier);
     }
+    let mut reports = Box::pin(cached_reports(session, &requests, &ranges)).await?;
 
-    /// `ranges` has the first range, and the earlier one if it is asked for. One that is too old is `None`.
-    async fn compute_reports(
-        &self,
-        requests: &[CostsRequest],
-        ranges: &[Option<TimeRange>],
-    ) -> Result<(Vec<CostReport>, NameSources), Fault> {
-        let request = &requests[0];
-        let stored = try_join_all(ranges.iter().map(|range| self.stored_types(&request.selector, *range))).await?;
-        let unit = request.unit_among(&stored[0])?;
-        let mut reads = Vec::new();
-        for ((range, stored), side) in ranges.iter().zip(&stored).zip([Side::First, Side::Earlier]) {
-            reads.push(Box::pin(self.cost_parts(request, side, *range, stored, unit)));
-        }
-        let mut sides = try_join_all(reads).await?.into_iter();
-        let (mut report, mut parts) = sides.next().unwrap_or_default();
-        if let Some((earlier, more)) = sides.next() {
-            report.earlier_total = Some(earlier.total);
-            report.marks |= earlier.marks;
-            let shorter = earlier.seconds.min(report.seconds);
-            if shorter > 0.0 && shorter < MIN_SHORTER_SHARE * earlier.seconds.max(report.seconds) {
-                report.marks.insert(Mark::UNEQUAL_TIMES);
-            }
-            parts.extend(more);
-        }
-        let measured = Measured { report, parts: parts.into_iter().map(Arc::new).collect() };
-        let mut sources = NameSources::default();
-        let mut reports = Vec::new();
-        for request in requests {
-            check_merges(&request.rows, &measured.parts)?;
-            let request = Arc::new(request.clone());
-            let dividing = Dividing { session: self, request, measured: &measured, sources: &mut sources };
-            reports.push(execute(self, dividing).await?);
-        }
-        Ok((reports, sources))
+    let profiles_from_ms = session.limits.profiles_from_ms();
+    let has_expired = ranges.iter().flatten().any(|range| range.from_nanos / 1_000_000 < profiles_from_ms);
+    for report in &mut reports {
+        report.profiles_from_ms = has_expired.then_some(profiles_from_ms);
+        report.price = session.limits.prices.get(&report.unit).cloned();
     }
+    reports.try_into().map_err(|_| Fault::internal("a request for costs has no report"))
+}
 
-    /// Runs as many passes as the memory requires.
-    async fn add_rows(
-        &self,
-        request: &Arc<CostsRequest>,
-        measured: &Measured,
-        frames: &[Frames],
-    ) -> Result<CostReport, Interrupt> {
-        let mut report = measured.report.clone();
-        let kind = measured.parts.last().map_or(QuantityKind::Rate, |it| QuantityKind::of(&it.wanted.profile_type));
-        let mut largest = Vec::new();
-        let mut buckets = ALL_BUCKETS;
-        let mut earlier_rows = 0;
-        while !buckets.is_empty() {
-            let mut table = Table::new(request.clone(), self.limits.own_code.clone(), self.max_bytes, buckets);
-            if request.rows.needs_frames() {
-                table = Box::pin(self.add_frames(table, frames)).await?;
-            } else {
-                table.add_whole(&measured.parts)?;
-            }
-            buckets = table.rows.next_buckets();
-            report.matched += table.rows.count();
-            earlier_rows += table.rows.count_of_earlier();
-            largest.extend(blocking(move || table.into_rows(kind)).await?);
-            largest.sort_unstable_by(|a, b| request.chosen_first(&a.rank(), &b.rank()));
-            largest.truncate(request.limit);
-        }
-        if report.matched < request.limit {
-            report.matched += earlier_rows;
-        }
-        largest.sort_unstable_by(|a, b| {
-            request.largest_first(a.row.cost, b.row.cost).then(a.rank().name.cmp(&b.rank().name))
-        });
-        report.rows = largest.into_iter().map(|chosen| chosen.row).collect();
-        // An endpoint has pauses between its requests, but does not start or end.
-        if request.rows.label().is_some_and(|label| label != SPAN_NAME) {
-            parts::set_running_times(&mut report, &measured.parts);
-        }
-        Ok(report)
+/// `ranges` has the first range, and the earlier one if it is asked for. One that is too old is `None`.
+async fn compute_reports(
+    session: &Session,
+    requests: &[CostsRequest],
+    ranges: &[Option<TimeRange>],
+) -> Result<(Vec<CostReport>, NameSources), Fault> {
+    let request = &requests[0];
+    let stored = try_join_all(ranges.iter().map(|range| stored_types(session, &request.selector, *range))).await?;
+    let unit = request.unit_among(&stored[0])?;
+    let mut reads = Vec::new();
+    for ((range, stored), side) in ranges.iter().zip(&stored).zip([Side::First, Side::Earlier]) {
+        reads.push(Box::pin(cost_parts(session, request, side, *range, stored, unit)));
     }
+    let mut sides = try_join_all(reads).await?.into_iter();
+    let (mut report, mut parts) = sides.next().unwrap_or_default();
+    if let Some((earlier, more)) = sides.next() {
+        report.earlier_total = Some(earlier.total);
+        report.marks |= earlier.marks;
+        let shorter = earlier.seconds.min(report.seconds);
+        if shorter > 0.0 && shorter < MIN_SHORTER_SHARE * earlier.seconds.max(report.seconds) {
+            report.marks.insert(Mark::UNEQUAL_TIMES);
+        }
+        parts.extend(more);
+    }
+    let measured = Measured { report, parts: parts.into_iter().map(Arc::new).collect() };
+    let mut sources = NameSources::default();
+    let mut reports = Vec::new();
+    for request in requests {
+        check_merges(&request.rows, &measured.parts)?;
+        let request = Arc::new(request.clone());
+        let dividing = Dividing { session, request, measured: &measured, sources: &mut sources };
+        reports.push(execute(session, dividing).await?);
+    }
+    Ok((reports, sources))
+}
+
+/// Runs as many passes as the memory requires.
+async fn add_rows(
+    session: &Session,
+    request: &Arc<CostsRequest>,
+    measured: &Measured,
+    frames: &[Frames],
+) -> Result<CostReport, Interrupt> {
+    let mut report = measured.report.clone();
+    let kind = measured.parts.last().map_or(QuantityKind::Rate, |it| QuantityKind::of(&it.wanted.profile_type));
+    let mut largest = Vec::new();
+    let mut buckets = ALL_BUCKETS;
+    let mut earlier_rows = 0;
+    while !buckets.is_empty() {
+        let mut table = Table::new(request.clone(), session.limits.own_code.clone(), session.max_bytes, buckets);
+        if request.rows.needs_frames() {
+            table = Box::pin(add_frames(session, table, frames)).await?;
+        } else {
+            table.add_whole(&measured.parts)?;
+        }
+        buckets = table.rows.next_buckets();
+        report.matched += table.rows.count();
+        earlier_rows += table.rows.count_of_earlier();
+        largest.extend(blocking(move || table.into_rows(kind)).await?);
+        largest.sort_unstable_by(|a, b| request.chosen_first(&a.rank(), &b.rank()));
+        largest.truncate(request.limit);
+    }
+    if report.matched < request.limit {
+        report.matched += earlier_rows;
+    }
+    largest
+        .sort_unstable_by(|a, b| request.largest_first(a.row.cost, b.row.cost).then(a.rank().name.cmp(&b.rank().name)));
+    report.rows = largest.into_iter().map(|chosen| chosen.row).collect();
+    // An endpoint has pauses between its requests, but does not start or end.
+    if request.rows.label().is_some_and(|label| label != SPAN_NAME) {
+        parts::set_running_times(&mut report, &measured.parts);
+    }
+    Ok(report)
 }
 
 /// Starts a range that the retention has cut at the first midnight that depends on no expired profile. Otherwise it would move

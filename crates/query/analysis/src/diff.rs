@@ -3,12 +3,12 @@
 use flamestore_contract::Query;
 use flamestore_flamegraph::{Diff, FunctionTable, FunctionTableDiff, Sandwich, Tree};
 use flamestore_model::Fault;
+use flamestore_plan::{Session, TreeDetails};
 use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
 
-use crate::origins::TreeDetails;
-use crate::session::Session;
 use crate::stacktraces::{MergeForm, MergeRequest, shown};
+use crate::values::{client_merge, mean_merge};
 
 /// Two selections to compare. The response format of each selection is ignored.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -31,34 +31,32 @@ pub enum DiffAnswer {
     Sandwich(Box<[Sandwich; 2]>),
 }
 
-impl Session {
-    /// Handles `Diff`. Merges both sides without truncation, and truncates only the comparison.
-    pub(crate) async fn diff(&self, request: DiffRequest) -> Result<DiffAnswer, Fault> {
-        let DiffRequest { left, right, form, max_nodes, has_means } = request;
-        let limits = &self.limits;
-        let max_nodes = match max_nodes {
-            Some(asked) => limits.max_nodes(Some(asked))?,
-            None => limits.max_nodes(left.max_nodes)?.max(limits.max_nodes(right.max_nodes)?),
+/// Handles `Diff`. Merges both sides without truncation, and truncates only the comparison.
+pub(crate) async fn answer_diff(session: &Session, request: DiffRequest) -> Result<DiffAnswer, Fault> {
+    let DiffRequest { left, right, form, max_nodes, has_means } = request;
+    let limits = &session.limits;
+    let max_nodes = match max_nodes {
+        Some(asked) => limits.max_nodes(Some(asked))?,
+        None => limits.max_nodes(left.max_nodes)?.max(limits.max_nodes(right.max_nodes)?),
+    };
+    let left_range = left.range(limits).map_err(|f| f.at("left"))?;
+    let right_range = right.range(limits).map_err(|f| f.at("right"))?;
+    let labels = left.labels(&form).or_else(|| right.labels(&form));
+    let details = TreeDetails { origins: false, files: labels.is_some() };
+    let read = async |side: &MergeRequest, range| {
+        let merged = if has_means {
+            Box::pin(mean_merge(session, &side.wanted, range, details, Query::Tree)).await?
+        } else {
+            client_merge(session, &side.wanted, range, details, Query::Tree).await?
         };
-        let left_range = left.range(limits).map_err(|f| f.at("left"))?;
-        let right_range = right.range(limits).map_err(|f| f.at("right"))?;
-        let labels = left.labels(&form).or_else(|| right.labels(&form));
-        let details = TreeDetails { origins: false, files: labels.is_some() };
-        let read = async |side: &MergeRequest, range| {
-            let merged = if has_means {
-                Box::pin(self.mean_merge(&side.wanted, range, details, Query::Tree)).await?
-            } else {
-                self.client_merge(&side.wanted, range, details, Query::Tree).await?
-            };
-            Ok::<_, Fault>(Side { tree: merged.stacks.tree()?.value, factor: merged.factor })
-        };
-        let (left, right) = futures::try_join!(read(&left, left_range), read(&right, right_range))?;
-        blocking(move || {
-            let sides = [left, right].map(|side| Side { tree: shown(side.tree, labels.as_ref()), ..side });
-            compare(sides, &form, max_nodes)
-        })
-        .await
-    }
+        Ok::<_, Fault>(Side { tree: merged.stacks.tree()?.value, factor: merged.factor })
+    };
+    let (left, right) = futures::try_join!(read(&left, left_range), read(&right, right_range))?;
+    blocking(move || {
+        let sides = [left, right].map(|side| Side { tree: shown(side.tree, labels.as_ref()), ..side });
+        compare(sides, &form, max_nodes)
+    })
+    .await
 }
 
 struct Side {

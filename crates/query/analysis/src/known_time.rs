@@ -4,10 +4,7 @@
 use flamestore_contract::SummarySearch;
 use flamestore_flamegraph::quantity::{Quantities, QuantityKind, is_short_run};
 use flamestore_model::{Completeness, Fault, TimeRange};
-
-use crate::limits::TenantLimits;
-use crate::session::Session;
-use crate::summaries::plan::is_day;
+use flamestore_plan::{Session, TenantLimits, is_day};
 
 /// The time that an upload takes after the end of its profile.
 const UPLOAD_MS: i64 = 5_000;
@@ -54,47 +51,45 @@ impl DataTimes {
     }
 }
 
-impl Session {
-    /// Returns the seconds of the known part of a range, whose end is excluded.
-    pub(crate) async fn known_seconds(&self, range: TimeRange, data: DataTimes) -> Result<f64, Fault> {
-        let from_ms = range.from_nanos.div_euclid(1_000_000);
-        let until_ms = range.to_nanos.saturating_add(1).div_euclid(1_000_000);
-        // One snapshot of a heap is no tiny mean.
-        let range_seconds = until_ms.saturating_sub(from_ms) as f64 / 1e3;
-        if data.kind == QuantityKind::Level && is_short_run(data.first_ms, data.last_ms, range_seconds) {
-            return Ok(data.seconds());
-        }
-        let mut first_ms = data.first_ms;
-        for tenant in &self.limits.tenants {
-            if first_ms > from_ms {
-                first_ms = first_ms.min(self.first_data_nanos(tenant, range).await?.div_euclid(1_000_000));
-            }
-        }
-        let last_ms = data.last_ms.max(data.complete_until_ms(self.limits.now_ms));
-        Ok((last_ms.min(until_ms) - first_ms.max(from_ms)).max(1) as f64 / 1e3)
+/// Returns the seconds of the known part of a range, whose end is excluded.
+pub(crate) async fn known_seconds(session: &Session, range: TimeRange, data: DataTimes) -> Result<f64, Fault> {
+    let from_ms = range.from_nanos.div_euclid(1_000_000);
+    let until_ms = range.to_nanos.saturating_add(1).div_euclid(1_000_000);
+    // One snapshot of a heap is no tiny mean.
+    let range_seconds = until_ms.saturating_sub(from_ms) as f64 / 1e3;
+    if data.kind == QuantityKind::Level && is_short_run(data.first_ms, data.last_ms, range_seconds) {
+        return Ok(data.seconds());
     }
+    let mut first_ms = data.first_ms;
+    for tenant in &session.limits.tenants {
+        if first_ms > from_ms {
+            first_ms = first_ms.min(first_data_nanos(session, tenant, range).await?.div_euclid(1_000_000));
+        }
+    }
+    let last_ms = data.last_ms.max(data.complete_until_ms(session.limits.now_ms));
+    Ok((last_ms.min(until_ms) - first_ms.max(from_ms)).max(1) as f64 / 1e3)
+}
 
-    /// Returns the time of the first data of a tenant. If that is before the range, it can be any time before the range.
-    pub(crate) async fn first_data_nanos(&self, tenant: &TenantLimits, range: TimeRange) -> Result<i64, Fault> {
-        let mut first = i64::MAX;
-        let stored = TimeRange { from_nanos: tenant.oldest_nanos(), ..range };
-        let summaries = self.reader.summaries(&tenant.id, SummarySearch::within(stored)).await?.value;
-        let mut hours = summaries.iter().filter(|summary| !is_day(summary));
-        if let Some((window, files)) = hours.find_map(|hour| Some((hour.window, hour.files.as_ref()?))) {
-            if window.to_nanos < range.from_nanos {
-                return Ok(window.to_nanos);
-            }
-            // The reads of the request report a summary that is damaged.
-            let sections = files.sections().await.unwrap_or_default();
-            first = sections.iter().filter_map(|section| Some(section.times?.from_nanos)).fold(first, i64::min);
+/// Returns the time of the first data of a tenant. If that is before the range, it can be any time before the range.
+pub(crate) async fn first_data_nanos(session: &Session, tenant: &TenantLimits, range: TimeRange) -> Result<i64, Fault> {
+    let mut first = i64::MAX;
+    let stored = TimeRange { from_nanos: tenant.oldest_nanos(), ..range };
+    let summaries = session.reader.summaries(&tenant.id, SummarySearch::within(stored)).await?.value;
+    let mut hours = summaries.iter().filter(|summary| !is_day(summary));
+    if let Some((window, files)) = hours.find_map(|hour| Some((hour.window, hour.files.as_ref()?))) {
+        if window.to_nanos < range.from_nanos {
+            return Ok(window.to_nanos);
         }
-        if first > range.from_nanos {
-            let mut bounds = self.reader.bounds(&tenant.id, tenant.kept_from_nanos).await?;
-            first = bounds.value.map_or(first, |bounds| bounds.from_nanos.min(first));
-            // The reads of the request report a process that is missing, if it matters for the range.
-            bounds.completeness = Completeness::default();
-            self.note(tenant, &bounds)?;
-        }
-        Ok(first)
+        // The reads of the request report a summary that is damaged.
+        let sections = files.sections().await.unwrap_or_default();
+        first = sections.iter().filter_map(|section| Some(section.times?.from_nanos)).fold(first, i64::min);
     }
+    if first > range.from_nanos {
+        let mut bounds = session.reader.bounds(&tenant.id, tenant.kept_from_nanos).await?;
+        first = bounds.value.map_or(first, |bounds| bounds.from_nanos.min(first));
+        // The reads of the request report a process that is missing, if it matters for the range.
+        bounds.completeness = Completeness::default();
+        session.note(tenant, &bounds)?;
+    }
+    Ok(first)
 }

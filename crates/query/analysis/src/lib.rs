@@ -1,8 +1,8 @@
-//! Answers whole requests from stored profiles. It knows only a [`Reader`](flamestore_contract::Reader), and no process.
+//! Answers whole requests from stored profiles. Each is a function that reads through a [`Session`], and knows no process.
 //!
 //! A [`Caller`] sends a [`QuerierRequest`] to the [`Queriers`]. One of them runs it in a [`Session`], and returns the small result.
 //! It reads, and the crate `verdict` judges what comparisons and findings mean.
-//! `request.rs` lists all requests. To follow a query for a flame graph, start at [`Session::stacks`].
+//! `request.rs` lists all requests. To follow a query for a flame graph, start at [`stacktraces::answer_stacks`].
 
 pub mod advice;
 pub mod arrow;
@@ -16,38 +16,31 @@ pub mod diff;
 pub mod endpoints;
 pub mod export;
 pub mod heatmap;
-mod history;
 mod known_time;
 pub mod latest;
-mod limits;
 pub mod lines;
 pub mod metadata;
 pub mod missing_names;
 mod nearly_idle;
-mod origins;
 mod overlap;
+mod page;
 mod periods;
-mod profilers;
-mod pseudo_labels;
 pub mod quantities;
 pub mod regressions;
 mod request;
 pub mod search;
 pub mod select;
 pub mod series;
-mod session;
 pub mod spans;
 pub mod stacktraces;
-mod summaries;
 pub mod times;
 pub mod totals;
 mod traffic;
 pub mod types;
 mod values;
 
-pub use caller::{Caller, Queriers, RemoteQuerier};
-pub use limits::QueryLimits;
-pub use request::{AnyRequest, AnyResponse, QuerierRequest};
-pub use session::Session;
-pub use summaries::LONG_RANGE_NANOS;
-pub use values::{RatePoints, ValueRules};
+pub use caller::{Caller, Queriers};
+pub use flamestore_plan::{
+    ExpiredRequest, LONG_RANGE_NANOS, QueryLimits, RatePoints, RemoteQuerier, Session, ValueRules,
+};
+pub use request::{AnyRequest, AnyResponse, QuerierRequest, answer};

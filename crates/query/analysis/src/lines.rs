@@ -1,7 +1,7 @@
 //! Handles `/api/v1/lines`: the cost of each source line of a function, for each build. See docs/using/lines.md.
 
 mod builds;
-mod files;
+pub(crate) mod files;
 
 use std::cmp::Reverse;
 
@@ -9,13 +9,15 @@ use flamestore_flamegraph::{BinaryLines, CodeCost, FileLines, ProfileMerge};
 use flamestore_limits::source_hosts::SourceHosts;
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, Labels, TimeRange};
+use flamestore_plan::Session;
 use flamestore_report::lines::{Build, LineReport, SourceFile, SourceLine, Sums};
 use flamestore_source::{FileOrigin, Repository};
 use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
 
+use crate::overlap::overlapping_range;
 use crate::select::CheckedSelect;
-use crate::session::Session;
+use crate::values::mean_factor;
 pub use files::NamesFileRequest;
 
 pub(crate) const REPOSITORY: &str = "service_repository";
@@ -40,42 +42,40 @@ pub struct LinesRequest {
     pub only_largest: bool,
 }
 
-impl Session {
-    pub(crate) async fn lines(&self, request: LinesRequest) -> Result<LineReport, Fault> {
-        let LinesRequest { wanted, range, function, only_largest } = request;
-        let unit = wanted.profile_type.sample_unit.clone();
-        let mut report = LineReport { function: function.clone(), unit, ..LineReport::default() };
-        let Some(range) = range else { return Ok(report) };
-        let range = Box::pin(self.overlapping_range(&wanted.over(range).select)).await?;
-        let plan = builds::plan(self, wanted.over(range), &function, only_largest).await?;
-        report.total = plan.unread_total;
-        report.omitted_builds = plan.omitted;
-        report.unread_versions = plan.unread_versions;
-        report.version_label = plan.version_label;
-        let mut found = Vec::new();
-        let (labels, queries): (Vec<_>, Vec<_>) = plan.reads.into_iter().unzip();
-        let mut profiles = self.read_all(&queries);
-        for labels in labels {
-            let profile = profiles.next().await?.profile()?.value;
-            let name = function.clone();
-            let (total, functions_only, binaries) =
-                blocking(move || (profile.total(), profile.has_functions_only(), profile.lines(&name))).await?;
-            report.total = report.total.saturating_add(total);
-            report.functions_only |= functions_only;
-            found.extend(binaries.into_iter().map(|binary| (labels.clone(), binary)));
-            found.sort_by_key(|(_, binary)| Reverse(binary.cost.total));
-            report.omitted_builds += found.len().saturating_sub(MAX_BUILDS);
-            found.truncate(MAX_BUILDS);
-        }
-        for (labels, binary) in found {
-            add_build(&mut report, &labels, binary, &self.limits.source_hosts);
-        }
-        if self.limits.values.averages(&wanted.profile_type) {
-            let factor = Box::pin(self.mean_factor(&wanted, range, report.total)).await?;
-            scale(&mut report, factor);
-        }
-        Ok(report)
+pub(crate) async fn answer_lines(session: &Session, request: LinesRequest) -> Result<LineReport, Fault> {
+    let LinesRequest { wanted, range, function, only_largest } = request;
+    let unit = wanted.profile_type.sample_unit.clone();
+    let mut report = LineReport { function: function.clone(), unit, ..LineReport::default() };
+    let Some(range) = range else { return Ok(report) };
+    let range = Box::pin(overlapping_range(session, &wanted.over(range).select)).await?;
+    let plan = builds::plan(session, wanted.over(range), &function, only_largest).await?;
+    report.total = plan.unread_total;
+    report.omitted_builds = plan.omitted;
+    report.unread_versions = plan.unread_versions;
+    report.version_label = plan.version_label;
+    let mut found = Vec::new();
+    let (labels, queries): (Vec<_>, Vec<_>) = plan.reads.into_iter().unzip();
+    let mut profiles = session.read_all(&queries);
+    for labels in labels {
+        let profile = profiles.next().await?.profile()?.value;
+        let name = function.clone();
+        let (total, functions_only, binaries) =
+            blocking(move || (profile.total(), profile.has_functions_only(), profile.lines(&name))).await?;
+        report.total = report.total.saturating_add(total);
+        report.functions_only |= functions_only;
+        found.extend(binaries.into_iter().map(|binary| (labels.clone(), binary)));
+        found.sort_by_key(|(_, binary)| Reverse(binary.cost.total));
+        report.omitted_builds += found.len().saturating_sub(MAX_BUILDS);
+        found.truncate(MAX_BUILDS);
     }
+    for (labels, binary) in found {
+        add_build(&mut report, &labels, binary, &session.limits.source_hosts);
+    }
+    if session.limits.values.averages(&wanted.profile_type) {
+        let factor = Box::pin(mean_factor(session, &wanted, range, report.total)).await?;
+        scale(&mut report, factor);
+    }
+    Ok(report)
 }
 
 fn scale(report: &mut LineReport, factor: f64) {

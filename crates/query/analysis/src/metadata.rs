@@ -5,10 +5,10 @@ use flamestore_model::labels::{is_legacy_name, names};
 use flamestore_model::{
     Fault, Label, LabelQuery, LabelSet, LabelsWanted, ProfileType, QueryCost, Select, TimeRange, requests,
 };
+use flamestore_plan::Session;
 use serde::{Deserialize, Serialize};
 
 use crate::caller::Caller;
-use crate::session::Session;
 
 impl Caller {
     /// Returns all label names, sorted. UTF-8 names are included only if the client accepts them.
@@ -66,20 +66,17 @@ pub struct CostRequest {
     pub exact: bool,
 }
 
-impl Session {
-    pub(crate) async fn labels(&self, query: LabelQuery) -> Result<Vec<LabelSet>, Fault> {
-        Ok(self.read(Query::Labels(query)).await?.labels()?.value)
-    }
+pub(crate) async fn answer_bounds(session: &Session, _: BoundsRequest) -> Result<Option<TimeRange>, Fault> {
+    Ok(session.read(Query::Bounds { from_nanos: i64::MIN }).await?.bounds()?.value)
+}
 
-    pub(crate) async fn bounds(&self, _: BoundsRequest) -> Result<Option<TimeRange>, Fault> {
-        Ok(self.read(Query::Bounds { from_nanos: i64::MIN }).await?.bounds()?.value)
-    }
-
-    pub(crate) async fn cost(&self, CostRequest { select, exact }: CostRequest) -> Result<(QueryCost, u64), Fault> {
-        let cost = self.read(Query::Cost { select: select.clone(), exact }).await?.cost()?.value;
-        let series = if exact { self.labels(LabelQuery { select, wanted: LabelsWanted::All }).await?.len() } else { 0 };
-        Ok((cost, series as u64))
-    }
+pub(crate) async fn answer_cost(
+    session: &Session,
+    CostRequest { select, exact }: CostRequest,
+) -> Result<(QueryCost, u64), Fault> {
+    let cost = session.read(Query::Cost { select: select.clone(), exact }).await?.cost()?.value;
+    let series = if exact { session.labels(LabelQuery { select, wanted: LabelsWanted::All }).await?.len() } else { 0 };
+    Ok((cost, series as u64))
 }
 
 /// Removes labels with UTF-8 names. Returns the distinct sets, sorted.

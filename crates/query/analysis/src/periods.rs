@@ -4,8 +4,7 @@ use std::collections::BTreeMap;
 
 use flamestore_model::labels::names::{PROFILE_TYPE, SAMPLING_PERIOD, SERVICE_NAME};
 use flamestore_model::{Fault, LabelQuery, LabelSet, LabelsWanted, ProfileType, Select, value_of};
-
-use crate::session::Session;
+use flamestore_plan::Session;
 
 /// The largest period by service and profile type, in the unit of the values. Old blocks and summaries have none.
 #[derive(Debug, Default)]
@@ -26,27 +25,28 @@ impl Periods {
     }
 }
 
-impl Session {
-    /// Returns the labels of the series, and their largest period, in one read.
-    pub(crate) async fn series_and_period(&self, select: Select) -> Result<(Vec<LabelSet>, Option<f64>), Fault> {
-        let mut series = self.labels(LabelQuery { select, wanted: LabelsWanted::AllAndPeriod }).await?;
-        let mut periods = Periods::default();
-        for set in &mut series {
-            periods.add(set);
-            set.retain(|label| &*label.name != SAMPLING_PERIOD);
-        }
-        // A series can have several periods, or have one only in newer blocks.
-        series.sort_unstable();
-        series.dedup();
-        Ok((series, periods.0.values().max().map(|period| *period as f64)))
+/// Returns the labels of the series, and their largest period, in one read.
+pub(crate) async fn series_and_period(
+    session: &Session,
+    select: Select,
+) -> Result<(Vec<LabelSet>, Option<f64>), Fault> {
+    let mut series = session.labels(LabelQuery { select, wanted: LabelsWanted::AllAndPeriod }).await?;
+    let mut periods = Periods::default();
+    for set in &mut series {
+        periods.add(set);
+        set.retain(|label| &*label.name != SAMPLING_PERIOD);
     }
+    // A series can have several periods, or have one only in newer blocks.
+    series.sort_unstable();
+    series.dedup();
+    Ok((series, periods.0.values().max().map(|period| *period as f64)))
+}
 
-    pub(crate) async fn periods(&self, select: Select) -> Result<Periods, Fault> {
-        let wanted = LabelsWanted::Of([PROFILE_TYPE, SAMPLING_PERIOD, SERVICE_NAME].map(str::to_owned).into());
-        let mut periods = Periods::default();
-        for set in self.labels(LabelQuery { select, wanted }).await? {
-            periods.add(&set);
-        }
-        Ok(periods)
+pub(crate) async fn read_periods(session: &Session, select: Select) -> Result<Periods, Fault> {
+    let wanted = LabelsWanted::Of([PROFILE_TYPE, SAMPLING_PERIOD, SERVICE_NAME].map(str::to_owned).into());
+    let mut periods = Periods::default();
+    for set in session.labels(LabelQuery { select, wanted }).await? {
+        periods.add(&set);
     }
+    Ok(periods)
 }

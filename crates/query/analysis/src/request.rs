@@ -1,6 +1,7 @@
 //! All requests that a querier runs. They travel as MessagePack, by the names of their variants and fields.
 
 use bytes::Bytes;
+use flamestore_contract::Answer;
 use flamestore_detect::Recheck;
 use flamestore_flamegraph::Flamegraph;
 use flamestore_flamegraph::heatmap::Heatmap;
@@ -9,6 +10,7 @@ use flamestore_flamegraph::series::Series;
 use flamestore_model::marks::Marks;
 use flamestore_model::short_types::ChosenType;
 use flamestore_model::{Fault, LabelQuery, LabelSet, QueryCost, TimeRange};
+use flamestore_plan::{ExpiredRequest, QueryLimits, RatePoints, Session};
 use flamestore_report::Report;
 use flamestore_report::advice::AdviceReport;
 use flamestore_report::costs::CostReport;
@@ -22,31 +24,35 @@ use futures::FutureExt;
 use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
 
-use crate::advice::AdviceRequest;
-use crate::compare::CompareRequest;
-use crate::costs::CostsRequest;
-use crate::diff::{DiffAnswer, DiffRequest};
-use crate::endpoints::EndpointsRequest;
-use crate::heatmap::HeatmapRequest;
-use crate::history::ExpiredRequest;
-use crate::limits::QueryLimits;
-use crate::lines::{LinesRequest, NamesFileRequest};
-use crate::metadata::{BoundsRequest, CostRequest};
-use crate::missing_names::MissingNamesRequest;
-use crate::quantities::{QuantitiesRequest, TreeQuantity, WeightedTree, WeightedTreeRequest, without_end};
+use crate::advice::{AdviceRequest, answer_advice};
+use crate::compare::{CompareRequest, compare};
+use crate::costs::{CostsRequest, answer_costs};
+use crate::diff::{DiffAnswer, DiffRequest, answer_diff};
+use crate::endpoints::{EndpointsRequest, answer_endpoints};
+use crate::heatmap::{HeatmapRequest, answer_heatmap};
+use crate::lines::files::names_file;
+use crate::lines::{LinesRequest, NamesFileRequest, answer_lines};
+use crate::metadata::{BoundsRequest, CostRequest, answer_bounds, answer_cost};
+use crate::missing_names::{MissingNamesRequest, answer_missing_names};
+use crate::page::{Page, while_opening};
+use crate::quantities::{
+    QuantitiesRequest, TreeQuantity, WeightedTree, WeightedTreeRequest, answer_quantities, weighted_tree, without_end,
+};
+use crate::regressions::growth::answer_growth;
+use crate::regressions::screen::{analyse, answer_recheck, answer_screen};
 use crate::regressions::{
     AnalyseRequest, Candidate, DeploysRequest, ExamineRequest, GrowthRequest, RecheckRequest, ScreenOutcome,
-    ScreenRequest,
+    ScreenRequest, answer_deploys, examine,
 };
 use crate::select::CheckedSelect;
-use crate::series::{FUNCTION, SeriesRequest, TimelineRequest};
-use crate::session::Session;
-use crate::spans::SpansRequest;
-use crate::stacktraces::{MarkedRequest, MergeAnswer, MergeForm, MergeRequest, PprofRequest, WeightedRequest};
-use crate::summaries::page::Page;
-use crate::totals::{TotalsRequest, WindowTotals};
-use crate::types::TypesRequest;
-use crate::values::RatePoints;
+use crate::series::{FUNCTION, SeriesRequest, TimelineRequest, answer_series, answer_timeline};
+use crate::spans::{SpansRequest, answer_spans};
+use crate::stacktraces::{
+    MarkedRequest, MergeAnswer, MergeForm, MergeRequest, PprofRequest, WeightedRequest, answer_pprof, answer_stacks,
+    marked_stacks, weighted_stacks,
+};
+use crate::totals::{TotalsRequest, WindowTotals, answer_totals};
+use crate::types::{TypesRequest, answer_types, resolve_words};
 
 /// A request with the type of its response.
 pub trait QuerierRequest: Into<AnyRequest> + Send {
@@ -56,9 +62,9 @@ pub trait QuerierRequest: Into<AnyRequest> + Send {
     fn response(any: AnyResponse) -> Option<Self::Response>;
 }
 
-/// Each line has a name, the request, its response, and the method of [`Session`] that computes it.
+/// Each line has a name, the request, its response, and the function that computes it.
 macro_rules! requests {
-    ($($name:ident($request:ty) -> $response:ty = $method:ident;)*) => {
+    ($($name:ident($request:ty) -> $response:ty = $function:path;)*) => {
         #[derive(Debug, Clone, Serialize, Deserialize)]
         pub enum AnyRequest {
             $($name(Box<$request>),)*
@@ -83,49 +89,58 @@ macro_rules! requests {
             }
         })*
 
-        impl Session {
-            pub(crate) fn respond(&self, request: AnyRequest) -> BoxFuture<'_, Result<AnyResponse, Fault>> {
-                match request {
-                    $(AnyRequest::$name(request) => {
-                        self.$method(*request).map(|response| Ok(AnyResponse::$name(Box::new(response?)))).boxed()
-                    })*
-                }
+        fn respond(session: &Session, request: AnyRequest) -> BoxFuture<'_, Result<AnyResponse, Fault>> {
+            match request {
+                $(AnyRequest::$name(request) => {
+                    $function(session, *request).map(|response| Ok(AnyResponse::$name(Box::new(response?)))).boxed()
+                })*
             }
         }
     };
 }
 
 requests! {
-    Labels(LabelQuery) -> Vec<LabelSet> = labels;
-    Bounds(BoundsRequest) -> Option<TimeRange> = bounds;
-    Cost(CostRequest) -> (QueryCost, u64) = cost;
-    Expired(ExpiredRequest) -> () = expired;
-    Types(TypesRequest) -> ChosenType = types;
-    Stacks(MergeRequest) -> MergeAnswer = stacks;
+    Labels(LabelQuery) -> Vec<LabelSet> = Session::labels;
+    Bounds(BoundsRequest) -> Option<TimeRange> = answer_bounds;
+    Cost(CostRequest) -> (QueryCost, u64) = answer_cost;
+    Expired(ExpiredRequest) -> () = Session::expired;
+    Types(TypesRequest) -> ChosenType = answer_types;
+    Stacks(MergeRequest) -> MergeAnswer = answer_stacks;
     MarkedStacks(MarkedRequest) -> (MergeAnswer, Marks) = marked_stacks;
     WeightedStacks(WeightedRequest) -> (MergeAnswer, TreeQuantity) = weighted_stacks;
     WeightedTree(WeightedTreeRequest) -> WeightedTree = weighted_tree;
-    Pprof(PprofRequest) -> Bytes = pprof;
-    Diff(DiffRequest) -> DiffAnswer = diff;
-    Series(SeriesRequest) -> Vec<Series> = series;
-    Timeline(TimelineRequest) -> (Flamegraph, Vec<Series>) = timeline;
-    Quantities(QuantitiesRequest) -> Quantities = quantities;
-    Totals(TotalsRequest) -> Vec<WindowTotals> = totals;
-    Heatmap(HeatmapRequest) -> Heatmap = heatmap;
+    Pprof(PprofRequest) -> Bytes = answer_pprof;
+    Diff(DiffRequest) -> DiffAnswer = answer_diff;
+    Series(SeriesRequest) -> Vec<Series> = answer_series;
+    Timeline(TimelineRequest) -> (Flamegraph, Vec<Series>) = answer_timeline;
+    Quantities(QuantitiesRequest) -> Quantities = answer_quantities;
+    Totals(TotalsRequest) -> Vec<WindowTotals> = answer_totals;
+    Heatmap(HeatmapRequest) -> Heatmap = answer_heatmap;
     Compare(CompareRequest) -> Report = compare;
-    Costs(CostsRequest) -> CostReport = costs;
-    Advice(AdviceRequest) -> AdviceReport = advice;
-    Spans(SpansRequest) -> SpanReport = spans;
-    Endpoints(EndpointsRequest) -> EndpointReport = endpoints;
-    Growth(GrowthRequest) -> GrowthReport = growth;
-    Lines(LinesRequest) -> LineReport = lines;
+    Costs(CostsRequest) -> CostReport = answer_costs;
+    Advice(AdviceRequest) -> AdviceReport = answer_advice;
+    Spans(SpansRequest) -> SpanReport = answer_spans;
+    Endpoints(EndpointsRequest) -> EndpointReport = answer_endpoints;
+    Growth(GrowthRequest) -> GrowthReport = answer_growth;
+    Lines(LinesRequest) -> LineReport = answer_lines;
     NamesFile(NamesFileRequest) -> bool = names_file;
-    MissingNames(MissingNamesRequest) -> MissingNames = missing_names;
+    MissingNames(MissingNamesRequest) -> MissingNames = answer_missing_names;
     Examine(ExamineRequest) -> RegressionReport = examine;
-    Deploys(DeploysRequest) -> Vec<DeployMark> = deploys;
-    Screen(ScreenRequest) -> Vec<ScreenOutcome> = screen;
+    Deploys(DeploysRequest) -> Vec<DeployMark> = answer_deploys;
+    Screen(ScreenRequest) -> Vec<ScreenOutcome> = answer_screen;
     Analyse(AnalyseRequest) -> Vec<Candidate> = analyse;
-    Recheck(RecheckRequest) -> Recheck = recheck;
+    Recheck(RecheckRequest) -> Recheck = answer_recheck;
+}
+
+/// Runs a request. The answer also tells what its session has read and missed.
+pub async fn answer(session: Session, mut request: AnyRequest) -> Result<Answer<AnyResponse>, Fault> {
+    Box::pin(resolve_words(&session, request.selections(&session.limits))).await?;
+    let page = request.page(&session.limits);
+    let response = match page {
+        Some(page) => while_opening(&session, page, respond(&session, request)).await?,
+        None => respond(&session, request).await?,
+    };
+    Ok(session.finish(response))
 }
 
 impl AnyRequest {

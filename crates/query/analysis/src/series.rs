@@ -8,14 +8,16 @@ use flamestore_flamegraph::Flamegraph;
 use flamestore_flamegraph::series::{Aggregation, Grid, Series, SeriesOptions};
 use flamestore_model::time::MINUTE_MS;
 use flamestore_model::{Fault, FaultId, TimeRange};
+use flamestore_plan::Session;
 use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
 
 use crate::quantities::MAX_STEPS;
 use crate::select::CheckedSelect;
-use crate::session::Session;
-use crate::stacktraces::{MergeAnswer, MergeRequest};
+use crate::stacktraces::{MergeAnswer, MergeRequest, answer_stacks};
 pub(crate) use functions::FUNCTION;
+use functions::series_by_function;
+use means::{finish_means, means_query, needs_means};
 
 /// Maximum number of points of a series.
 pub const MAX_POINTS: i64 = 1_000_000;
@@ -42,115 +44,115 @@ pub struct TimelineRequest {
     pub options: SeriesOptions,
 }
 
-impl Session {
-    /// Handles `SelectSeries`.
-    pub(crate) async fn series(&self, request: SeriesRequest) -> Result<Vec<Series>, Fault> {
-        if let Some(series) = Box::pin(self.series_by_function(&request)).await? {
-            return Ok(series);
-        }
-        Ok(self.series_batch(vec![request]).await?.pop().unwrap_or_default())
+/// Handles `SelectSeries`.
+pub(crate) async fn answer_series(session: &Session, request: SeriesRequest) -> Result<Vec<Series>, Fault> {
+    if let Some(series) = Box::pin(series_by_function(session, &request)).await? {
+        return Ok(series);
     }
+    Ok(series_batch(session, vec![request]).await?.pop().unwrap_or_default())
+}
 
-    /// Answers requests that group by real labels, with one read.
-    pub(crate) async fn series_batch(&self, requests: Vec<SeriesRequest>) -> Result<Vec<Vec<Series>>, Fault> {
-        match self.read_series(&requests, MAX_STEPS).await {
-            Err(fault) if fault.id == FaultId::MergeTooLarge && requests.iter().any(|it| self.has_means(it)) => {
-                self.read_series(&requests, FEW_STEPS).await
+/// Answers requests that group by real labels, with one read.
+pub(crate) async fn series_batch(session: &Session, requests: Vec<SeriesRequest>) -> Result<Vec<Vec<Series>>, Fault> {
+    match read_series(session, &requests, MAX_STEPS).await {
+        Err(fault) if fault.id == FaultId::MergeTooLarge && requests.iter().any(|it| needs_means(session, it)) => {
+            read_series(session, &requests, FEW_STEPS).await
+        }
+        found => found,
+    }
+}
+
+/// `max_steps` applies to means.
+async fn read_series(session: &Session, requests: &[SeriesRequest], max_steps: i64) -> Result<Vec<Vec<Series>>, Fault> {
+    let mut queries = Vec::new();
+    let mut grids = Vec::new();
+    for request in requests {
+        let grid = grid_of(session, request)?;
+        grids.push(grid);
+        let Some(grid) = grid else { continue };
+        let SeriesRequest { wanted, options, .. } = request;
+        let sums = || Query::Series(SeriesQuery::new(wanted.over(session.limits.to_read(grid)), grid, options.clone()));
+        queries.push(means_query(session, wanted, grid, options, max_steps).map_or_else(sums, Query::Quantities));
+    }
+    let mut results = session.read_all(&queries);
+    let mut queries = queries.iter();
+    let mut all = Vec::new();
+    for grid in grids {
+        if let Some(grid) = grid
+            && let Some(query) = queries.next()
+        {
+            all.push(finish_series(session, query, grid, results.next().await?).await?);
+        } else {
+            all.push(Vec::new());
+        }
+    }
+    Ok(all)
+}
+
+/// Returns `None` if the series can have no points.
+fn grid_of(session: &Session, request: &SeriesRequest) -> Result<Option<Grid>, Fault> {
+    let Some(range) = session.limits.checked(request.start_ms, request.end_ms)? else { return Ok(None) };
+    let Some(step_ms) = step_ms(request.step_seconds)? else { return Ok(None) };
+    // If the retention shortens the range, the other points keep their times.
+    let from_ms = range.from_nanos / 1_000_000;
+    let start_ms = from_ms - (from_ms - request.start_ms.clamp(0, from_ms.max(0))) % step_ms;
+    let mut grid = Grid { start_ms, end_ms: range.to_nanos / 1_000_000, step_ms };
+    if session.limits.aligns_series {
+        grid.start_ms = aligned_start_ms(grid);
+    }
+    if (grid.end_ms - grid.start_ms) / step_ms > MAX_POINTS {
+        return Err(Fault::invalid(format!(
+            "step {step_ms} ms results in more than {MAX_POINTS} points: increase the step"
+        )));
+    }
+    Ok(Some(grid))
+}
+
+pub(crate) async fn answer_timeline(
+    session: &Session,
+    request: TimelineRequest,
+) -> Result<(Flamegraph, Vec<Series>), Fault> {
+    let TimelineRequest { merge, grid, options } = request;
+    let query = timeline_query(session, &merge.wanted, merge.range(&session.limits)?, grid, options);
+    let series = async { finish_series(session, &query, grid, session.read(query.clone()).await?).await };
+    match futures::try_join!(answer_stacks(session, merge), series)? {
+        (MergeAnswer::Flamegraph(graph), mut series) => {
+            // A timeline has whole numbers, and would cut a mean of 9.999 down to 9.
+            if matches!(query, Query::Quantities(_)) {
+                series.iter_mut().flat_map(|one| &mut one.points).for_each(|it| it.value = it.value.round());
             }
-            found => found,
+            Ok((graph, series))
         }
+        _ => Err(Fault::internal("the merge has another format than the requested flame graph")),
     }
+}
 
-    /// `max_steps` applies to means.
-    async fn read_series(&self, requests: &[SeriesRequest], max_steps: i64) -> Result<Vec<Vec<Series>>, Fault> {
-        let mut queries = Vec::new();
-        let mut grids = Vec::new();
-        for request in requests {
-            let grid = self.grid_of(request)?;
-            grids.push(grid);
-            let Some(grid) = grid else { continue };
-            let SeriesRequest { wanted, options, .. } = request;
-            let sums =
-                || Query::Series(SeriesQuery::new(wanted.over(self.limits.to_read(grid)), grid, options.clone()));
-            queries.push(self.means_query(wanted, grid, options, max_steps).map_or_else(sums, Query::Quantities));
-        }
-        let mut results = self.read_all(&queries);
-        let mut queries = queries.iter();
-        let mut all = Vec::new();
-        for grid in grids {
-            if let Some(grid) = grid
-                && let Some(query) = queries.next()
-            {
-                all.push(self.finish_series(query, grid, results.next().await?).await?);
-            } else {
-                all.push(Vec::new());
-            }
-        }
-        Ok(all)
+/// Only the profiles of `range` count, also if the grid is longer.
+fn timeline_query(
+    session: &Session,
+    wanted: &CheckedSelect,
+    range: Option<TimeRange>,
+    grid: Grid,
+    options: SeriesOptions,
+) -> Query {
+    if options.aggregation == Aggregation::Sum && session.limits.values.averages(&wanted.profile_type) {
+        return Query::Quantities(means::query(wanted, grid, range, &options));
     }
+    Query::Series(SeriesQuery::new(wanted.within(range), grid, options))
+}
 
-    /// Returns `None` if the series can have no points.
-    fn grid_of(&self, request: &SeriesRequest) -> Result<Option<Grid>, Fault> {
-        let Some(range) = self.limits.checked(request.start_ms, request.end_ms)? else { return Ok(None) };
-        let Some(step_ms) = step_ms(request.step_seconds)? else { return Ok(None) };
-        // If the retention shortens the range, the other points keep their times.
-        let from_ms = range.from_nanos / 1_000_000;
-        let start_ms = from_ms - (from_ms - request.start_ms.clamp(0, from_ms.max(0))) % step_ms;
-        let mut grid = Grid { start_ms, end_ms: range.to_nanos / 1_000_000, step_ms };
-        if self.limits.aligns_series {
-            grid.start_ms = aligned_start_ms(grid);
-        }
-        if (grid.end_ms - grid.start_ms) / step_ms > MAX_POINTS {
-            return Err(Fault::invalid(format!(
-                "step {step_ms} ms results in more than {MAX_POINTS} points: increase the step"
-            )));
-        }
-        Ok(Some(grid))
+/// `asked` is the grid of the client.
+async fn finish_series(
+    session: &Session,
+    query: &Query,
+    asked: Grid,
+    answer: Answer<QueryResult>,
+) -> Result<Vec<Series>, Fault> {
+    if let Query::Quantities(query) = query {
+        return finish_means(session, query, asked, answer).await;
     }
-
-    pub(crate) async fn timeline(&self, request: TimelineRequest) -> Result<(Flamegraph, Vec<Series>), Fault> {
-        let TimelineRequest { merge, grid, options } = request;
-        let query = self.timeline_query(&merge.wanted, merge.range(&self.limits)?, grid, options);
-        let series = async { self.finish_series(&query, grid, self.read(query.clone()).await?).await };
-        match futures::try_join!(self.stacks(merge), series)? {
-            (MergeAnswer::Flamegraph(graph), mut series) => {
-                // A timeline has whole numbers, and would cut a mean of 9.999 down to 9.
-                if matches!(query, Query::Quantities(_)) {
-                    series.iter_mut().flat_map(|one| &mut one.points).for_each(|it| it.value = it.value.round());
-                }
-                Ok((graph, series))
-            }
-            _ => Err(Fault::internal("the merge has another format than the requested flame graph")),
-        }
-    }
-
-    /// Only the profiles of `range` count, also if the grid is longer.
-    fn timeline_query(
-        &self,
-        wanted: &CheckedSelect,
-        range: Option<TimeRange>,
-        grid: Grid,
-        options: SeriesOptions,
-    ) -> Query {
-        if options.aggregation == Aggregation::Sum && self.limits.values.averages(&wanted.profile_type) {
-            return Query::Quantities(means::query(wanted, grid, range, &options));
-        }
-        Query::Series(SeriesQuery::new(wanted.within(range), grid, options))
-    }
-
-    /// `asked` is the grid of the client.
-    async fn finish_series(
-        &self,
-        query: &Query,
-        asked: Grid,
-        answer: Answer<QueryResult>,
-    ) -> Result<Vec<Series>, Fault> {
-        if let Query::Quantities(query) = query {
-            return self.finish_means(query, asked, answer).await;
-        }
-        let sum = answer.series()?.value;
-        blocking(move || sum.finish()).await
-    }
+    let sum = answer.series()?.value;
+    blocking(move || sum.finish()).await
 }
 
 /// Moves the start of long steps back to a whole minute or hour, for `align_series_steps`.

@@ -9,13 +9,14 @@ use flamestore_flamegraph::heatmap::{Observation, OmittedSpans};
 use flamestore_model::labels::names::{PROFILE_TYPE, SERVICE_NAME};
 use flamestore_model::measure::Measure;
 use flamestore_model::{AnyId, Fault, Labels, ProfileType, Select, SpanQuery, TreeQuery};
+use flamestore_plan::Session;
 use flamestore_report::spans::{SPAN_NAME, SpanName, SpanReport, SpanRow};
 use flamestore_tasks::blocking;
 use foldhash::HashMap;
 use serde::{Deserialize, Serialize};
 
-use crate::periods::Periods;
-use crate::session::Session;
+use crate::overlap::with_overlapping;
+use crate::periods::{Periods, read_periods};
 
 /// The memory of a span in the table, which doubles while it grows.
 const SPAN_BYTES: usize = 512;
@@ -35,57 +36,55 @@ pub struct SpansRequest {
     pub limit: usize,
 }
 
-impl Session {
-    async fn span_table(&self, query: Query, id: Option<AnyId>, limit: usize) -> Result<Table, Fault> {
-        let max_spans = (self.max_bytes / SPAN_BYTES).max(2 * limit);
-        self.fold(query, Table { id, max_spans, ..Table::default() }, Table::add_part).await
-    }
+async fn span_table(session: &Session, query: Query, id: Option<AnyId>, limit: usize) -> Result<Table, Fault> {
+    let max_spans = (session.max_bytes / SPAN_BYTES).max(2 * limit);
+    session.fold(query, Table { id, max_spans, ..Table::default() }, Table::add_part).await
+}
 
-    /// Returns all names, and as rows the `limit` most expensive spans of each.
-    pub(crate) async fn spans_by_name(&self, select: Select, limit: usize) -> Result<SpanReport, Fault> {
-        let table = self.span_table(Query::Spans(SpanQuery { select, largest: Some(limit) }), None, limit).await?;
-        blocking(move || {
-            let mut counts: HashMap<NameKey, usize> = HashMap::default();
-            table.finish(|span| {
-                let count =
-                    NameKey::of(&span.labels).map(|key| counts.entry(key).and_modify(|count| *count += 1).or_insert(1));
-                count.is_some_and(|count| *count <= limit)
-            })
+/// Returns all names, and as rows the `limit` most expensive spans of each.
+pub(crate) async fn spans_by_name(session: &Session, select: Select, limit: usize) -> Result<SpanReport, Fault> {
+    let table = span_table(session, Query::Spans(SpanQuery { select, largest: Some(limit) }), None, limit).await?;
+    blocking(move || {
+        let mut counts: HashMap<NameKey, usize> = HashMap::default();
+        table.finish(|span| {
+            let count =
+                NameKey::of(&span.labels).map(|key| counts.entry(key).and_modify(|count| *count += 1).or_insert(1));
+            count.is_some_and(|count| *count <= limit)
         })
-        .await
-    }
+    })
+    .await
+}
 
-    pub(crate) async fn spans(&self, request: SpansRequest) -> Result<SpanReport, Fault> {
-        let SpansRequest { select, readings, limit } = request;
-        if readings.is_empty() {
-            let read = |select| self.span_table(Query::Spans(SpanQuery { select, largest: Some(limit) }), None, limit);
-            let periods = Box::pin(self.periods(select.clone()));
-            let (table, periods) = futures::try_join!(self.with_overlapping(select, read), periods)?;
-            return blocking(move || Table { periods, ..table }.first_rows(limit)).await;
-        }
-        for id in readings {
-            let select = match id {
-                AnyId::Span(span) => Select { span_ids: vec![span], ..select.clone() },
-                AnyId::Trace(trace) => Select { trace_ids: vec![trace], ..select.clone() },
-                AnyId::Profile(one) => Select { profile_ids: vec![one], ..select.clone() },
-            };
-            let table = self.with_overlapping(select, |select| self.table_of_id(select, id, limit)).await?;
-            if table.matched > 0 {
-                let report = blocking(move || table.first_rows(limit)).await?;
-                return Ok(SpanReport { kind: Some(id.kind().to_owned()), ..report });
-            }
-        }
-        Ok(SpanReport::default())
+pub(crate) async fn answer_spans(session: &Session, request: SpansRequest) -> Result<SpanReport, Fault> {
+    let SpansRequest { select, readings, limit } = request;
+    if readings.is_empty() {
+        let read = |select| span_table(session, Query::Spans(SpanQuery { select, largest: Some(limit) }), None, limit);
+        let periods = Box::pin(read_periods(session, select.clone()));
+        let (table, periods) = futures::try_join!(with_overlapping(session, select, read), periods)?;
+        return blocking(move || Table { periods, ..table }.first_rows(limit)).await;
     }
-
-    /// `select` is narrowed to the id.
-    async fn table_of_id(&self, select: Select, id: AnyId, limit: usize) -> Result<Table, Fault> {
-        let query = match id {
-            AnyId::Span(_) | AnyId::Trace(_) => Query::Spans(SpanQuery::all(select)),
-            AnyId::Profile(_) => Query::Points(TreeQuery::whole(select)),
+    for id in readings {
+        let select = match id {
+            AnyId::Span(span) => Select { span_ids: vec![span], ..select.clone() },
+            AnyId::Trace(trace) => Select { trace_ids: vec![trace], ..select.clone() },
+            AnyId::Profile(one) => Select { profile_ids: vec![one], ..select.clone() },
         };
-        self.span_table(query, Some(id), limit).await
+        let table = with_overlapping(session, select, |select| table_of_id(session, select, id, limit)).await?;
+        if table.matched > 0 {
+            let report = blocking(move || table.first_rows(limit)).await?;
+            return Ok(SpanReport { kind: Some(id.kind().to_owned()), ..report });
+        }
     }
+    Ok(SpanReport::default())
+}
+
+/// `select` is narrowed to the id.
+async fn table_of_id(session: &Session, select: Select, id: AnyId, limit: usize) -> Result<Table, Fault> {
+    let query = match id {
+        AnyId::Span(_) | AnyId::Trace(_) => Query::Spans(SpanQuery::all(select)),
+        AnyId::Profile(_) => Query::Points(TreeQuery::whole(select)),
+    };
+    span_table(session, query, Some(id), limit).await
 }
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]

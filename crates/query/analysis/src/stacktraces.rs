@@ -11,15 +11,15 @@ use flamestore_flamegraph::{
 use flamestore_model::frame::{OwnCode, may_be_label};
 use flamestore_model::marks::Marks;
 use flamestore_model::{Fault, FaultId, TimeRange, TreeQuery};
+use flamestore_plan::{QueryLimits, Session, TreeDetails};
 use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
 
-use crate::limits::QueryLimits;
-use crate::origins::TreeDetails;
-use crate::quantities::{TreeQuantity, WeightedTree};
+use crate::nearly_idle::mark_nearly_idle_total;
+use crate::overlap::with_overlapping;
+use crate::quantities::{TreeQuantity, WeightedTree, weighted_merge};
 use crate::select::CheckedSelect;
-use crate::session::Session;
-use crate::values::Merged;
+use crate::values::{Merged, client_merge};
 
 /// Default number of nodes in a DOT graph.
 pub const DEFAULT_DOT_NODES: usize = 100;
@@ -171,123 +171,125 @@ impl MergeRequest {
     }
 }
 
-impl Session {
-    /// Handles `SelectMergeStacktraces`: validates the request, merges the stacks of all readers, truncates the result,
-    /// and converts it to the requested format.
-    pub async fn stacks(&self, request: MergeRequest) -> Result<MergeAnswer, Fault> {
-        Ok(self.marked_stacks(MarkedRequest(request)).await?.0)
-    }
+/// Handles `SelectMergeStacktraces`: validates the request, merges the stacks of all readers, truncates the result,
+/// and converts it to the requested format.
+pub async fn answer_stacks(session: &Session, request: MergeRequest) -> Result<MergeAnswer, Fault> {
+    Ok(marked_stacks(session, MarkedRequest(request)).await?.0)
+}
 
-    pub(crate) async fn marked_stacks(
-        &self,
-        MarkedRequest(request): MarkedRequest,
-    ) -> Result<(MergeAnswer, Marks), Fault> {
-        let max_nodes = self.limits.max_nodes(request.max_nodes)?;
-        let table_rows = request.table_rows(&self.limits)?;
-        let range = request.range(&self.limits)?;
-        if matches!(request.form, MergeForm::Dot | MergeForm::Pprof) {
-            let profile = self.client_profile(&request, range).await?;
-            let answer = blocking(move || answer_of_profile(profile, &request, range, max_nodes)).await??;
-            return Ok((answer, Marks::default()));
+pub(crate) async fn marked_stacks(
+    session: &Session,
+    MarkedRequest(request): MarkedRequest,
+) -> Result<(MergeAnswer, Marks), Fault> {
+    let max_nodes = session.limits.max_nodes(request.max_nodes)?;
+    let table_rows = request.table_rows(&session.limits)?;
+    let range = request.range(&session.limits)?;
+    if matches!(request.form, MergeForm::Dot | MergeForm::Pprof) {
+        let profile = client_profile(session, &request, range).await?;
+        let answer = blocking(move || answer_of_profile(profile, &request, range, max_nodes)).await??;
+        return Ok((answer, Marks::default()));
+    }
+    let Merged { stacks, factor, marks } =
+        client_merge(session, &request.wanted, range, request.details(), Query::Tree).await?;
+    let mut tree = stacks.tree()?.value;
+    let limits = session.limits.clone();
+    blocking(move || {
+        // The rounding errors of stacks would add up in a table, so only the encoded tree is scaled first.
+        if let (Some(factor), MergeForm::Tree) = (factor, &request.form) {
+            tree.scale(factor);
         }
-        let Merged { stacks, factor, marks } =
-            self.client_merge(&request.wanted, range, request.details(), Query::Tree).await?;
-        let mut tree = stacks.tree()?.value;
-        let limits = self.limits.clone();
-        blocking(move || {
-            // The rounding errors of stacks would add up in a table, so only the encoded tree is scaled first.
-            if let (Some(factor), MergeForm::Tree) = (factor, &request.form) {
-                tree.scale(factor);
-            }
-            let mut answer = answer(tree, &request, &limits, max_nodes, table_rows);
-            if let Some(factor) = factor {
-                answer.scale(factor);
-            }
-            (answer, marks)
-        })
-        .await
-    }
-
-    pub(crate) async fn weighted_stacks(
-        &self,
-        WeightedRequest(request): WeightedRequest,
-    ) -> Result<(MergeAnswer, TreeQuantity), Fault> {
-        if matches!(request.form, MergeForm::Dot | MergeForm::Pprof) {
-            return Err(Fault::invalid("DOT and pprof cannot be weighted: use another format, or omit weighted"));
+        let mut answer = answer(tree, &request, &limits, max_nodes, table_rows);
+        if let Some(factor) = factor {
+            answer.scale(factor);
         }
-        let max_nodes = self.limits.max_nodes(request.max_nodes)?;
-        let table_rows = request.table_rows(&self.limits)?;
-        let range = request.range(&self.limits)?;
-        let WeightedTree { tree, mut quantity } =
-            self.weighted_merge(&request.wanted, range, request.details(), request.groups.clone()).await?;
-        self.mark_nearly_idle_total(&request.wanted, &mut quantity.summary).await;
-        let limits = self.limits.clone();
-        blocking(move || (answer(tree, &request, &limits, max_nodes, table_rows), quantity)).await
-    }
+        (answer, marks)
+    })
+    .await
+}
 
-    /// Handles `SelectMergeProfile`.
-    pub(crate) async fn pprof(&self, PprofRequest(request): PprofRequest) -> Result<Bytes, Fault> {
-        let (profile, meta) = self.whole_profile(&request).await?;
-        blocking(move || encode_for_message(profile, meta)).await?
+pub(crate) async fn weighted_stacks(
+    session: &Session,
+    WeightedRequest(request): WeightedRequest,
+) -> Result<(MergeAnswer, TreeQuantity), Fault> {
+    if matches!(request.form, MergeForm::Dot | MergeForm::Pprof) {
+        return Err(Fault::invalid("DOT and pprof cannot be weighted: use another format, or omit weighted"));
     }
+    let max_nodes = session.limits.max_nodes(request.max_nodes)?;
+    let table_rows = request.table_rows(&session.limits)?;
+    let range = request.range(&session.limits)?;
+    let WeightedTree { tree, mut quantity } =
+        weighted_merge(session, &request.wanted, range, request.details(), request.groups.clone()).await?;
+    mark_nearly_idle_total(session, &request.wanted, &mut quantity.summary).await;
+    let limits = session.limits.clone();
+    blocking(move || (answer(tree, &request, &limits, max_nodes, table_rows), quantity)).await
+}
 
-    /// Returns a merged profile and the metadata of its pprof. Truncates the profile only if the request has a limit.
-    pub async fn whole_profile(&self, request: &MergeRequest) -> Result<(ProfileMerge, PprofMeta), Fault> {
-        let range = request.range(&self.limits)?;
-        let max_nodes = match request.max_nodes {
-            asked if self.limits.limits_files => self.limits.max_nodes(asked)?,
-            asked => asked.and_then(|n| usize::try_from(n).ok()).unwrap_or(0),
-        };
-        let mut profile = self.client_profile(request, range).await?;
-        let meta = pprof_meta(request, range);
-        blocking(move || {
-            profile.truncate(max_nodes);
-            (profile, meta)
-        })
-        .await
-    }
+/// Handles `SelectMergeProfile`.
+pub(crate) async fn answer_pprof(session: &Session, PprofRequest(request): PprofRequest) -> Result<Bytes, Fault> {
+    let (profile, meta) = whole_profile(session, &request).await?;
+    blocking(move || encode_for_message(profile, meta)).await?
+}
 
-    /// Merges the stacks of a request. Like a pprof, they are truncated only if the request has a limit.
-    pub async fn whole_tree(&self, request: &MergeRequest) -> Result<Tree, Fault> {
-        let max_nodes = match request.max_nodes {
-            None | Some(0) if !self.limits.limits_files => 0,
-            asked => self.limits.max_nodes(asked)?,
-        };
-        let range = request.range(&self.limits)?;
-        let merged = self.client_merge(&request.wanted, range, TreeDetails::default(), Query::Tree).await?;
-        let mut tree = merged.into_tree().await?;
-        blocking(move || {
-            tree.truncate(max_nodes);
-            tree
-        })
-        .await
-    }
+/// Returns a merged profile and the metadata of its pprof. Truncates the profile only if the request has a limit.
+pub async fn whole_profile(session: &Session, request: &MergeRequest) -> Result<(ProfileMerge, PprofMeta), Fault> {
+    let range = request.range(&session.limits)?;
+    let max_nodes = match request.max_nodes {
+        asked if session.limits.limits_files => session.limits.max_nodes(asked)?,
+        asked => asked.and_then(|n| usize::try_from(n).ok()).unwrap_or(0),
+    };
+    let mut profile = client_profile(session, request, range).await?;
+    let meta = pprof_meta(request, range);
+    blocking(move || {
+        profile.truncate(max_nodes);
+        (profile, meta)
+    })
+    .await
+}
 
-    async fn client_profile(&self, request: &MergeRequest, range: Option<TimeRange>) -> Result<ProfileMerge, Fault> {
-        self.client_merge(&request.wanted, range, TreeDetails::default(), Query::Profile).await?.into_profile().await
-    }
+/// Merges the stacks of a request. Like a pprof, they are truncated only if the request has a limit.
+pub async fn whole_tree(session: &Session, request: &MergeRequest) -> Result<Tree, Fault> {
+    let max_nodes = match request.max_nodes {
+        None | Some(0) if !session.limits.limits_files => 0,
+        asked => session.limits.max_nodes(asked)?,
+    };
+    let range = request.range(&session.limits)?;
+    let merged = client_merge(session, &request.wanted, range, TreeDetails::default(), Query::Tree).await?;
+    let mut tree = merged.into_tree().await?;
+    blocking(move || {
+        tree.truncate(max_nodes);
+        tree
+    })
+    .await
+}
 
-    /// Adds up all matching samples without truncation, also those of a gauge.
-    pub(crate) async fn tree(&self, query: TreeQuery) -> Result<Tree, Fault> {
-        Ok(self.merge(query, Query::Tree).await?.tree()?.value)
-    }
+async fn client_profile(
+    session: &Session,
+    request: &MergeRequest,
+    range: Option<TimeRange>,
+) -> Result<ProfileMerge, Fault> {
+    client_merge(session, &request.wanted, range, TreeDetails::default(), Query::Profile).await?.into_profile().await
+}
 
-    pub(crate) async fn profile(
-        &self,
-        wanted: &CheckedSelect,
-        range: Option<TimeRange>,
-    ) -> Result<ProfileMerge, Fault> {
-        Ok(self.merge(wanted.within(range), Query::Profile).await?.profile()?.value)
-    }
+/// Adds up all matching samples without truncation, also those of a gauge.
+pub(crate) async fn read_tree(session: &Session, query: TreeQuery) -> Result<Tree, Fault> {
+    Ok(read_merge(session, query, Query::Tree).await?.tree()?.value)
+}
 
-    pub(crate) async fn merge(
-        &self,
-        query: TreeQuery,
-        kind: fn(TreeQuery) -> Query,
-    ) -> Result<Answer<QueryResult>, Fault> {
-        let read = |select| self.read(kind(TreeQuery { select, ..query.clone() }));
-        self.with_overlapping(query.select.clone(), read).await
-    }
+pub(crate) async fn read_profile(
+    session: &Session,
+    wanted: &CheckedSelect,
+    range: Option<TimeRange>,
+) -> Result<ProfileMerge, Fault> {
+    Ok(read_merge(session, wanted.within(range), Query::Profile).await?.profile()?.value)
+}
+
+pub(crate) async fn read_merge(
+    session: &Session,
+    query: TreeQuery,
+    kind: fn(TreeQuery) -> Query,
+) -> Result<Answer<QueryResult>, Fault> {
+    let read = |select| session.read(kind(TreeQuery { select, ..query.clone() }));
+    with_overlapping(session, query.select.clone(), read).await
 }
 
 /// Makes the formats that need locations.

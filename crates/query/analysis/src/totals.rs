@@ -5,9 +5,8 @@ use std::sync::Arc;
 
 use flamestore_contract::Query;
 use flamestore_model::{Fault, SeriesPoints, TreeQuery};
+use flamestore_plan::Session;
 use serde::{Deserialize, Serialize};
-
-use crate::session::Session;
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct TotalsRequest {
@@ -25,17 +24,15 @@ pub type GroupValues = Arc<[String]>;
 /// `None` if the window has too many groups.
 pub type WindowTotals = Option<BTreeMap<GroupValues, i128>>;
 
-impl Session {
-    pub(crate) async fn totals(&self, request: TotalsRequest) -> Result<Vec<WindowTotals>, Fault> {
-        let group_by = Some(request.group_by.iter().map(|(name, _)| name.clone()).collect());
-        let query = Query::Points(TreeQuery { group_by, ..request.profiles.clone() });
-        let windows = vec![Some(BTreeMap::new()); request.ends_nanos.len()];
-        let added = self.fold(query, (request, windows), |(request, windows), part| {
-            part.points()?.value.iter().for_each(|series| request.add(windows, series));
-            Ok(())
-        });
-        Ok(added.await?.1)
-    }
+pub(crate) async fn answer_totals(session: &Session, request: TotalsRequest) -> Result<Vec<WindowTotals>, Fault> {
+    let group_by = Some(request.group_by.iter().map(|(name, _)| name.clone()).collect());
+    let query = Query::Points(TreeQuery { group_by, ..request.profiles.clone() });
+    let windows = vec![Some(BTreeMap::new()); request.ends_nanos.len()];
+    let added = session.fold(query, (request, windows), |(request, windows), part| {
+        part.points()?.value.iter().for_each(|series| request.add(windows, series));
+        Ok(())
+    });
+    Ok(added.await?.1)
 }
 
 impl TotalsRequest {

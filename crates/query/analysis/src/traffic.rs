@@ -11,6 +11,7 @@ use flamestore_model::profilers::PROFILER_LABELS;
 use flamestore_model::senders::{WarmUp, family_of};
 use flamestore_model::time::{MILLISECOND_NANOS, MINUTE_MS};
 use flamestore_model::{Fault, LabelQuery, LabelsWanted, Matcher, ProfileType, Select, Selector, TimeRange, requests};
+use flamestore_plan::{Session, finished};
 use flamestore_report::traffic::{RequestVerdict, TrafficChange};
 use flamestore_verdict::labels::labels_of;
 use flamestore_verdict::traffic::all_requests::{self, Circumstances};
@@ -19,10 +20,9 @@ use flamestore_verdict::traffic::coverage::{CountsAndCosts, covering_counts};
 use flamestore_verdict::traffic::mix::{self, ChangedFunction, Mix};
 use flamestore_verdict::traffic::{Rates, Traffic};
 
-use crate::confined::containing;
-use crate::quantities::{finished, quantity_query, without_end};
+use crate::confined::{containing, sums_by};
+use crate::quantities::{quantity_query, without_end};
 use crate::select::CheckedSelect;
-use crate::session::Session;
 
 /// The largest endpoints are told apart. The others count as one.
 const MAX_ENDPOINTS: usize = 1_000;
@@ -66,185 +66,187 @@ impl StoredCounts {
     }
 }
 
-impl Session {
-    /// Returns the counts that a service has in a range, whose end is excluded.
-    pub(crate) async fn stored_counts(&self, service: &str, range: TimeRange) -> Result<Option<StoredCounts>, Fault> {
-        let matchers = vec![Matcher::equal(SERVICE_NAME, service), Matcher::equal(PROFILE_NAME, requests::NAME)];
-        let select = Select { selector: Selector { matchers }, ..Select::everything(without_end(range)) };
-        let wanted = LabelsWanted::Of([PROFILE_TYPE].into_iter().chain(PROFILER_LABELS).map(str::to_owned).collect());
-        let sources =
-            Vec::from_iter(self.labels(LabelQuery { select: select.clone(), wanted }).await?.iter().map(labels_of));
-        let are_of_profiler = sources.iter().any(|labels| family_of(labels).counts_requests);
-        let types = sources.iter().filter_map(|labels| ProfileType::parse(labels.get(PROFILE_TYPE)?).ok());
-        let Some(profile_type) = types.filter(|one| REQUESTS.includes(one)).max() else { return Ok(None) };
-        let names = self.labels(LabelQuery { select, wanted: LabelsWanted::Names }).await?;
-        let label_names = names.iter().flatten().map(|label| label.name.to_string()).collect();
-        Ok(Some(StoredCounts { service: service.to_owned(), profile_type, label_names, are_of_profiler }))
-    }
+/// Returns the counts that a service has in a range, whose end is excluded.
+pub(crate) async fn stored_counts(
+    session: &Session,
+    service: &str,
+    range: TimeRange,
+) -> Result<Option<StoredCounts>, Fault> {
+    let matchers = vec![Matcher::equal(SERVICE_NAME, service), Matcher::equal(PROFILE_NAME, requests::NAME)];
+    let select = Select { selector: Selector { matchers }, ..Select::everything(without_end(range)) };
+    let wanted = LabelsWanted::Of([PROFILE_TYPE].into_iter().chain(PROFILER_LABELS).map(str::to_owned).collect());
+    let sources =
+        Vec::from_iter(session.labels(LabelQuery { select: select.clone(), wanted }).await?.iter().map(labels_of));
+    let are_of_profiler = sources.iter().any(|labels| family_of(labels).counts_requests);
+    let types = sources.iter().filter_map(|labels| ProfileType::parse(labels.get(PROFILE_TYPE)?).ok());
+    let Some(profile_type) = types.filter(|one| REQUESTS.includes(one)).max() else { return Ok(None) };
+    let names = session.labels(LabelQuery { select, wanted: LabelsWanted::Names }).await?;
+    let label_names = names.iter().flatten().map(|label| label.name.to_string()).collect();
+    Ok(Some(StoredCounts { service: service.to_owned(), profile_type, label_names, are_of_profiler }))
+}
 
-    /// Returns `None` unless the counts cover the profiles, and hardly any others.
-    pub(crate) async fn traffic(
-        &self,
-        counts: &StoredCounts,
-        asked: &CheckedSelect,
-        range: TimeRange,
-    ) -> Result<Option<StoredTraffic>, Fault> {
-        self.traffic_within(counts, asked, range, None).await
-    }
+/// Returns `None` unless the counts cover the profiles, and hardly any others.
+pub(crate) async fn read_traffic(
+    session: &Session,
+    counts: &StoredCounts,
+    asked: &CheckedSelect,
+    range: TimeRange,
+) -> Result<Option<StoredTraffic>, Fault> {
+    traffic_within(session, counts, asked, range, None).await
+}
 
-    /// `whole` is the traffic of a range that contains this one.
-    async fn traffic_within(
-        &self,
-        counts: &StoredCounts,
-        asked: &CheckedSelect,
-        range: TimeRange,
-        whole: Option<&Traffic>,
-    ) -> Result<Option<StoredTraffic>, Fault> {
-        if asked.has_ids() || !asked.stacks.wants_all() {
-            return Ok(None);
-        }
-        let profiles = self.summary_of(asked, range).await?;
-        let selector = counts.selector_within(&asked.selector);
-        let of_counts = CheckedSelect::new(counts.profile_type.clone(), selector.clone());
-        let profiled = time_of(&profiles).cut(range);
-        let steps = MinuteSteps::over(profiled);
-        let requests = self.by_endpoint(&of_counts, profiled, steps).await?;
-        let Some(counted) =
-            covering_counts(requests.total.summary, profiles, counts.are_of_profiler, self.limits.now_ms)
-        else {
-            return Ok(None);
-        };
-
-        let range = time_of(&counted).cut(range);
-        let wanted = CheckedSelect { selector, ..asked.clone() };
-        let (costs, selected) =
-            futures::try_join!(self.by_endpoint(&wanted, range, steps), self.summary_of(asked, range))?;
-        let read = CountsAndCosts {
-            profile_type: &asked.profile_type,
-            range,
-            step_ms: steps.step_ms,
-            requests: &requests,
-            counted,
-            costs: &costs,
-            selected_amount: selected.amount,
-        };
-        Ok(read.traffic(whole).map(|traffic| StoredTraffic { wanted, traffic }))
+/// `whole` is the traffic of a range that contains this one.
+async fn traffic_within(
+    session: &Session,
+    counts: &StoredCounts,
+    asked: &CheckedSelect,
+    range: TimeRange,
+    whole: Option<&Traffic>,
+) -> Result<Option<StoredTraffic>, Fault> {
+    if asked.has_ids() || !asked.stacks.wants_all() {
+        return Ok(None);
     }
+    let profiles = summary_of(session, asked, range).await?;
+    let selector = counts.selector_within(&asked.selector);
+    let of_counts = CheckedSelect::new(counts.profile_type.clone(), selector.clone());
+    let profiled = time_of(&profiles).cut(range);
+    let steps = MinuteSteps::over(profiled);
+    let requests = by_endpoint(session, &of_counts, profiled, steps).await?;
+    let Some(counted) =
+        covering_counts(requests.total.summary, profiles, counts.are_of_profiler, session.limits.now_ms)
+    else {
+        return Ok(None);
+    };
 
-    /// Returns `None` unless the counts cover both sides, and their profiles are exact enough for a verdict.
-    pub(crate) async fn traffic_of_sides(
-        &self,
-        counts: Sides<&StoredCounts>,
-        wanted: Sides<&CheckedSelect>,
-        ranges: Sides<TimeRange>,
-    ) -> Result<Option<Sides<StoredTraffic>>, Fault> {
-        let (before, after) = futures::try_join!(
-            Box::pin(self.traffic(counts.before, wanted.before, ranges.before)),
-            Box::pin(self.traffic(counts.after, wanted.after, ranges.after)),
-        )?;
-        let (Some(before), Some(after)) = (before, after) else { return Ok(None) };
-        let is_exact = before.traffic.has_exact_endpoints() && after.traffic.has_exact_endpoints();
-        Ok(is_exact.then_some(Sides { before, after }))
-    }
+    let range = time_of(&counted).cut(range);
+    let wanted = CheckedSelect { selector, ..asked.clone() };
+    let (costs, selected) =
+        futures::try_join!(by_endpoint(session, &wanted, range, steps), summary_of(session, asked, range))?;
+    let read = CountsAndCosts {
+        profile_type: &asked.profile_type,
+        range,
+        step_ms: steps.step_ms,
+        requests: &requests,
+        counted,
+        costs: &costs,
+        selected_amount: selected.amount,
+    };
+    Ok(read.traffic(whole).map(|traffic| StoredTraffic { wanted, traffic }))
+}
 
-    /// Describes the change of the traffic. If all requests seem to cost more, it also reads the time after the warm-up.
-    pub(crate) async fn judge_traffic(
-        &self,
-        counts: Sides<&StoredCounts>,
-        traffic: &Sides<StoredTraffic>,
-        circumstances: Circumstances,
-    ) -> Result<TrafficChange, Fault> {
-        let mut change = changes_of(traffic).describe(circumstances);
-        if let Some(all) = &mut change.all_requests
-            && all_requests::may_be_warm_up(all.verdict, circumstances)
-            && !self.lasts(counts, traffic, circumstances).await?
-        {
-            all.verdict = RequestVerdict::WarmUp;
-        }
-        Ok(change)
-    }
+/// Returns `None` unless the counts cover both sides, and their profiles are exact enough for a verdict.
+pub(crate) async fn traffic_of_sides(
+    session: &Session,
+    counts: Sides<&StoredCounts>,
+    wanted: Sides<&CheckedSelect>,
+    ranges: Sides<TimeRange>,
+) -> Result<Option<Sides<StoredTraffic>>, Fault> {
+    let (before, after) = futures::try_join!(
+        Box::pin(read_traffic(session, counts.before, wanted.before, ranges.before)),
+        Box::pin(read_traffic(session, counts.after, wanted.after, ranges.after)),
+    )?;
+    let (Some(before), Some(after)) = (before, after) else { return Ok(None) };
+    let is_exact = before.traffic.has_exact_endpoints() && after.traffic.has_exact_endpoints();
+    Ok(is_exact.then_some(Sides { before, after }))
+}
 
-    async fn lasts(
-        &self,
-        counts: Sides<&StoredCounts>,
-        sides: &Sides<StoredTraffic>,
-        circumstances: Circumstances,
-    ) -> Result<bool, Fault> {
-        let warm_time = all_requests::warm_time(&sides.after.traffic, circumstances);
-        let Some(after) = self.part_of_traffic(counts.after, &sides.after, warm_time).await? else { return Ok(false) };
-        let before = self.warm_baseline(counts.before, &sides.before, circumstances.warm_up).await?;
-        Ok(all_requests::lasts(Changes { traffic: Sides { before: &before, after: &after } }, circumstances))
+/// Describes the change of the traffic. If all requests seem to cost more, it also reads the time after the warm-up.
+pub(crate) async fn judge_traffic(
+    session: &Session,
+    counts: Sides<&StoredCounts>,
+    traffic: &Sides<StoredTraffic>,
+    circumstances: Circumstances,
+) -> Result<TrafficChange, Fault> {
+    let mut change = changes_of(traffic).describe(circumstances);
+    if let Some(all) = &mut change.all_requests
+        && all_requests::may_be_warm_up(all.verdict, circumstances)
+        && !lasts(session, counts, traffic, circumstances).await?
+    {
+        all.verdict = RequestVerdict::WarmUp;
     }
+    Ok(change)
+}
 
-    /// Returns the part of a baseline that warm processes are compared with.
-    pub(crate) async fn warm_baseline(
-        &self,
-        counts: &StoredCounts,
-        whole: &StoredTraffic,
-        warm_up: WarmUp,
-    ) -> Result<Traffic, Fault> {
-        let warm_time = all_requests::warm_time_of_baseline(&whole.traffic, warm_up);
-        Ok(self.part_of_traffic(counts, whole, warm_time).await?.unwrap_or_else(|| whole.traffic.clone()))
-    }
+async fn lasts(
+    session: &Session,
+    counts: Sides<&StoredCounts>,
+    sides: &Sides<StoredTraffic>,
+    circumstances: Circumstances,
+) -> Result<bool, Fault> {
+    let warm_time = all_requests::warm_time(&sides.after.traffic, circumstances);
+    let Some(after) = part_of_traffic(session, counts.after, &sides.after, warm_time).await? else { return Ok(false) };
+    let before = warm_baseline(session, counts.before, &sides.before, circumstances.warm_up).await?;
+    Ok(all_requests::lasts(Changes { traffic: Sides { before: &before, after: &after } }, circumstances))
+}
 
-    async fn part_of_traffic(
-        &self,
-        counts: &StoredCounts,
-        whole: &StoredTraffic,
-        range: Option<TimeRange>,
-    ) -> Result<Option<Traffic>, Fault> {
-        let Some(range) = range else { return Ok(None) };
-        let part = Box::pin(self.traffic_within(counts, &whole.wanted, range, Some(&whole.traffic))).await?;
-        Ok(part.map(|part| part.traffic))
-    }
+/// Returns the part of a baseline that warm processes are compared with.
+pub(crate) async fn warm_baseline(
+    session: &Session,
+    counts: &StoredCounts,
+    whole: &StoredTraffic,
+    warm_up: WarmUp,
+) -> Result<Traffic, Fault> {
+    let warm_time = all_requests::warm_time_of_baseline(&whole.traffic, warm_up);
+    Ok(part_of_traffic(session, counts, whole, warm_time).await?.unwrap_or_else(|| whole.traffic.clone()))
+}
 
-    /// Returns the endpoint whose requests explain a cause, if there is one.
-    pub(crate) async fn endpoint_behind(
-        &self,
-        traffic: &Sides<StoredTraffic>,
-        changed: ChangedFunction,
-    ) -> Result<Option<String>, Fault> {
-        let Some(mix) = Mix::of(changes_of(traffic).traffic) else { return Ok(None) };
-        let read = |side: Side| self.rates_of_function(&traffic[side], &changed.name);
-        let (before, after) = futures::try_join!(read(Side::Left), read(Side::Right))?;
-        Ok(mix.endpoint_behind(&Sides { before, after }, &changed).map(str::to_owned))
-    }
+async fn part_of_traffic(
+    session: &Session,
+    counts: &StoredCounts,
+    whole: &StoredTraffic,
+    range: Option<TimeRange>,
+) -> Result<Option<Traffic>, Fault> {
+    let Some(range) = range else { return Ok(None) };
+    let part = Box::pin(traffic_within(session, counts, &whole.wanted, range, Some(&whole.traffic))).await?;
+    Ok(part.map(|part| part.traffic))
+}
 
-    async fn rates_of_function(&self, service: &StoredTraffic, function: &str) -> Result<Rates, Fault> {
-        let all = service.wanted.over(without_end(service.traffic.range));
-        let sums = self.sums_by(containing(all, function)?, [SPAN_NAME].into_iter()).await?;
-        Ok(mix::rates_of_function(&sums, &service.traffic))
-    }
+/// Returns the endpoint whose requests explain a cause, if there is one.
+pub(crate) async fn endpoint_behind(
+    session: &Session,
+    traffic: &Sides<StoredTraffic>,
+    changed: ChangedFunction,
+) -> Result<Option<String>, Fault> {
+    let Some(mix) = Mix::of(changes_of(traffic).traffic) else { return Ok(None) };
+    let read = |side: Side| rates_of_function(session, &traffic[side], &changed.name);
+    let (before, after) = futures::try_join!(read(Side::Left), read(Side::Right))?;
+    Ok(mix.endpoint_behind(&Sides { before, after }, &changed).map(str::to_owned))
+}
 
-    async fn summary_of(&self, wanted: &CheckedSelect, range: TimeRange) -> Result<Summary, Fault> {
-        Ok(self.read_quantities(wanted, range, range, QuantityOptions::default()).await?.total.summary)
-    }
+async fn rates_of_function(session: &Session, service: &StoredTraffic, function: &str) -> Result<Rates, Fault> {
+    let all = service.wanted.over(without_end(service.traffic.range));
+    let sums = sums_by(session, containing(all, function)?, [SPAN_NAME].into_iter()).await?;
+    Ok(mix::rates_of_function(&sums, &service.traffic))
+}
 
-    async fn by_endpoint(
-        &self,
-        wanted: &CheckedSelect,
-        range: TimeRange,
-        steps: MinuteSteps,
-    ) -> Result<Quantities, Fault> {
-        let options = QuantityOptions {
-            step_ms: Some(steps.step_ms),
-            group_by: vec![SPAN_NAME.to_owned()],
-            limit: MAX_ENDPOINTS,
-            ..QuantityOptions::default()
-        };
-        self.read_quantities(wanted, steps.range, range, options).await
-    }
+async fn summary_of(session: &Session, wanted: &CheckedSelect, range: TimeRange) -> Result<Summary, Fault> {
+    Ok(read_quantities(session, wanted, range, range, QuantityOptions::default()).await?.total.summary)
+}
 
-    async fn read_quantities(
-        &self,
-        wanted: &CheckedSelect,
-        of_steps: TimeRange,
-        range: TimeRange,
-        options: QuantityOptions,
-    ) -> Result<Quantities, Fault> {
-        let readable = (range.from_nanos < range.to_nanos).then_some(range);
-        finished(self.read(Query::Quantities(quantity_query(wanted, of_steps, readable, options))).await?).await
-    }
+async fn by_endpoint(
+    session: &Session,
+    wanted: &CheckedSelect,
+    range: TimeRange,
+    steps: MinuteSteps,
+) -> Result<Quantities, Fault> {
+    let options = QuantityOptions {
+        step_ms: Some(steps.step_ms),
+        group_by: vec![SPAN_NAME.to_owned()],
+        limit: MAX_ENDPOINTS,
+        ..QuantityOptions::default()
+    };
+    read_quantities(session, wanted, steps.range, range, options).await
+}
+
+async fn read_quantities(
+    session: &Session,
+    wanted: &CheckedSelect,
+    of_steps: TimeRange,
+    range: TimeRange,
+    options: QuantityOptions,
+) -> Result<Quantities, Fault> {
+    let readable = (range.from_nanos < range.to_nanos).then_some(range);
+    finished(session.read(Query::Quantities(quantity_query(wanted, of_steps, readable, options))).await?).await
 }
 
 /// Steps that begin at whole minutes, as the counts of Prometheus do.

@@ -14,14 +14,13 @@ use flamestore_model::short_types::{ChosenType, StoredTypes, TypePart, Uncounted
 use flamestore_model::{
     Fault, LabelQuery, LabelsWanted, Matcher, ProfileType, Select, Selector, TimeRange, TypeWanted,
 };
+use flamestore_plan::{Activity, Session, Share, runs_beside};
 use serde::{Deserialize, Serialize};
 
 use crate::caller::Caller;
-use crate::profilers::shares::{Activity, Share, runs_beside};
 use crate::quantities::quantity_query;
 use crate::select::CheckedSelect;
-use crate::session::Session;
-use pods::Pods;
+use pods::{Pods, read_pods};
 
 /// Asks for the meaning of a word in a selection.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -77,120 +76,118 @@ impl Caller {
     }
 }
 
-impl Session {
-    pub(crate) async fn types(&self, request: TypesRequest) -> Result<ChosenType, Fault> {
-        let TypesRequest { wanted, selector, range, shown } = request;
-        let stored = self.stored_types(&selector, range).await?;
-        let profile_type = shown.map_or_else(|| wanted.among(&stored.all()), Ok)?;
-        let Some(range) = range else { return Ok(ChosenType::only(profile_type)) };
-        let has_unit = |other: &ProfileType| Gauge::of_type(other) == Gauge::of_type(&profile_type);
-        let Counted { mut parts, left_out } = self.count(&wanted, &stored, &selector, range, &has_unit).await?;
-        if parts == [TypePart::whole(profile_type.clone())] {
-            parts.clear();
-        }
-        Ok(ChosenType { profile_type, parts, left_out })
+pub(crate) async fn answer_types(session: &Session, request: TypesRequest) -> Result<ChosenType, Fault> {
+    let TypesRequest { wanted, selector, range, shown } = request;
+    let stored = stored_types(session, &selector, range).await?;
+    let profile_type = shown.map_or_else(|| wanted.among(&stored.all()), Ok)?;
+    let Some(range) = range else { return Ok(ChosenType::only(profile_type)) };
+    let has_unit = |other: &ProfileType| Gauge::of_type(other) == Gauge::of_type(&profile_type);
+    let Counted { mut parts, left_out } =
+        count_profilers(session, &wanted, &stored, &selector, range, &has_unit).await?;
+    if parts == [TypePart::whole(profile_type.clone())] {
+        parts.clear();
     }
+    Ok(ChosenType { profile_type, parts, left_out })
+}
 
-    /// Resolves the words of the selections of a request. The first one names the type of all, so that sides compare.
-    pub(crate) async fn resolve_words(&self, sides: Vec<(&mut CheckedSelect, Option<TimeRange>)>) -> Result<(), Fault> {
-        let mut first: Option<(String, ProfileType)> = None;
-        for (select, range) in sides {
-            let Some(word) = select.word.take() else { continue };
-            let shown = first.as_ref().filter(|(known, _)| *known == word).map(|(_, shown)| shown.clone());
-            let request = TypesRequest {
-                wanted: TypeWanted::Short(word.clone()),
-                selector: select.selector.clone(),
-                range,
-                shown,
-            };
-            let ChosenType { profile_type, parts, .. } = self.types(request).await?;
-            first.get_or_insert_with(|| (word, profile_type.clone()));
-            select.profile_type = profile_type;
-            select.type_parts = parts;
-        }
-        Ok(())
+/// Resolves the words of the selections of a request. The first one names the type of all, so that sides compare.
+pub(crate) async fn resolve_words(
+    session: &Session,
+    sides: Vec<(&mut CheckedSelect, Option<TimeRange>)>,
+) -> Result<(), Fault> {
+    let mut first: Option<(String, ProfileType)> = None;
+    for (select, range) in sides {
+        let Some(word) = select.word.take() else { continue };
+        let shown = first.as_ref().filter(|(known, _)| *known == word).map(|(_, shown)| shown.clone());
+        let request =
+            TypesRequest { wanted: TypeWanted::Short(word.clone()), selector: select.selector.clone(), range, shown };
+        let ChosenType { profile_type, parts, .. } = answer_types(session, request).await?;
+        first.get_or_insert_with(|| (word, profile_type.clone()));
+        select.profile_type = profile_type;
+        select.type_parts = parts;
     }
+    Ok(())
+}
 
-    /// Returns the types of the profiles that can reach into a range.
-    pub(crate) async fn stored_types(
-        &self,
-        selector: &Selector,
-        range: Option<TimeRange>,
-    ) -> Result<StoredTypes, Fault> {
-        let around = range.and_then(|range| self.limits.moved_back(reach_range(range), 0));
-        let range = around.or(range).unwrap_or(TimeRange::EMPTY);
-        let select = Select { selector: selector.clone(), ..Select::everything(range) };
-        Ok(StoredTypes::of(&self.labels(LabelQuery { select, wanted: LabelsWanted::Of(StoredTypes::labels()) }).await?))
+/// Returns the types of the profiles that can reach into a range.
+pub(crate) async fn stored_types(
+    session: &Session,
+    selector: &Selector,
+    range: Option<TimeRange>,
+) -> Result<StoredTypes, Fault> {
+    let around = range.and_then(|range| session.limits.moved_back(reach_range(range), 0));
+    let range = around.or(range).unwrap_or(TimeRange::EMPTY);
+    let select = Select { selector: selector.clone(), ..Select::everything(range) };
+    Ok(StoredTypes::of(&session.labels(LabelQuery { select, wanted: LabelsWanted::Of(StoredTypes::labels()) }).await?))
+}
+
+/// Counts the first profiler of each service, and each further one for the pods and the time in which no better one ran.
+pub(crate) async fn count_profilers(
+    session: &Session,
+    wanted: &TypeWanted,
+    stored: &StoredTypes,
+    selector: &Selector,
+    range: TimeRange,
+    has_unit: &(dyn Fn(&ProfileType) -> bool + Sync),
+) -> Result<Counted, Fault> {
+    let mut choice = Choice::default();
+    let mut contested = BTreeMap::<&str, Vec<Profiler>>::new();
+    for (service, types) in stored.by_service() {
+        let (usable, others): (Vec<_>, Vec<_>) =
+            wanted.by_profiler(types).into_iter().partition(|profiler| profiler.iter().all(has_unit));
+        others.iter().for_each(|profiler| choice.leave_out(service, profiler));
+        match &usable[..] {
+            [] => {}
+            [only] => choice.take(service, only),
+            _ => drop(contested.insert(service, usable)),
+        }
     }
-
-    /// Counts the first profiler of each service, and each further one for the pods and the time in which no better one ran.
-    pub(crate) async fn count(
-        &self,
-        wanted: &TypeWanted,
-        stored: &StoredTypes,
-        selector: &Selector,
-        range: TimeRange,
-        has_unit: &(dyn Fn(&ProfileType) -> bool + Sync),
-    ) -> Result<Counted, Fault> {
-        let mut choice = Choice::default();
-        let mut contested = BTreeMap::<&str, Vec<Profiler>>::new();
-        for (service, types) in stored.by_service() {
-            let (usable, others): (Vec<_>, Vec<_>) =
-                wanted.by_profiler(types).into_iter().partition(|profiler| profiler.iter().all(has_unit));
-            others.iter().for_each(|profiler| choice.leave_out(service, profiler));
-            match &usable[..] {
-                [] => {}
-                [only] => choice.take(service, only),
-                _ => drop(contested.insert(service, usable)),
-            }
-        }
-        let coverage = self.coverage(&contested, selector, range).await?;
-        let mut overlaps = Vec::new();
-        for (service, profilers) in &contested {
-            overlaps.extend(choice.decide(service, profilers, &coverage));
-        }
-        if !overlaps.is_empty() {
-            let mut selector = selector.clone();
-            selector.matchers.extend(Matcher::any_of(SERVICE_NAME, overlaps.iter().map(|it| it.service)).ok());
-            let pods = self.pods(Select { selector, ..Select::everything(range) }).await?;
-            for overlap in overlaps {
-                choice.divide(overlap, &pods)?;
-            }
-        }
-        choice.finish(stored)
+    let coverage = read_coverage(session, &contested, selector, range).await?;
+    let mut overlaps = Vec::new();
+    for (service, profilers) in &contested {
+        overlaps.extend(choice.decide(service, profilers, &coverage));
     }
-
-    async fn coverage(
-        &self,
-        contested: &BTreeMap<&str, Vec<Profiler>>,
-        selector: &Selector,
-        range: TimeRange,
-    ) -> Result<Coverage, Fault> {
-        let types: BTreeSet<&ProfileType> = contested.values().flatten().flatten().collect();
+    if !overlaps.is_empty() {
         let mut selector = selector.clone();
-        selector.matchers.extend(Matcher::any_of(SERVICE_NAME, contested.keys().copied()).ok());
-        let options = QuantityOptions { group_by: vec![SERVICE_NAME.to_owned()], ..QuantityOptions::default() };
-        let mut queries = Vec::new();
-        for profile_type in &types {
-            let mut wanted = CheckedSelect::new((*profile_type).clone(), selector.clone());
-            wanted.selector.matchers.extend(without_synonyms(profile_type, types.iter().copied())?);
-            queries.push(Query::Quantities(quantity_query(&wanted, range, Some(range), options.clone())));
+        selector.matchers.extend(Matcher::any_of(SERVICE_NAME, overlaps.iter().map(|it| it.service)).ok());
+        let pods = read_pods(session, Select { selector, ..Select::everything(range) }).await?;
+        for overlap in overlaps {
+            choice.divide(overlap, &pods)?;
         }
-        let mut results = self.read_all(&queries);
-        let mut coverage = Coverage::new();
-        for profile_type in types {
-            let sum = results.next().await?.quantities()?.value;
-            let mut times = sum.covered_by(SERVICE_NAME);
-            let of_type = coverage.entry(profile_type.clone()).or_default();
-            for group in sum.finish().groups {
-                let name = group.labels.first().map_or("", |(_, value)| value);
-                if let Some((service, time)) = times.remove_entry(name) {
-                    of_type.insert(service, Covered { time, amount: group.summary.amount });
-                }
+    }
+    choice.finish(stored)
+}
+
+async fn read_coverage(
+    session: &Session,
+    contested: &BTreeMap<&str, Vec<Profiler>>,
+    selector: &Selector,
+    range: TimeRange,
+) -> Result<Coverage, Fault> {
+    let types: BTreeSet<&ProfileType> = contested.values().flatten().flatten().collect();
+    let mut selector = selector.clone();
+    selector.matchers.extend(Matcher::any_of(SERVICE_NAME, contested.keys().copied()).ok());
+    let options = QuantityOptions { group_by: vec![SERVICE_NAME.to_owned()], ..QuantityOptions::default() };
+    let mut queries = Vec::new();
+    for profile_type in &types {
+        let mut wanted = CheckedSelect::new((*profile_type).clone(), selector.clone());
+        wanted.selector.matchers.extend(without_synonyms(profile_type, types.iter().copied())?);
+        queries.push(Query::Quantities(quantity_query(&wanted, range, Some(range), options.clone())));
+    }
+    let mut results = session.read_all(&queries);
+    let mut coverage = Coverage::new();
+    for profile_type in types {
+        let sum = results.next().await?.quantities()?.value;
+        let mut times = sum.covered_by(SERVICE_NAME);
+        let of_type = coverage.entry(profile_type.clone()).or_default();
+        for group in sum.finish().groups {
+            let name = group.labels.first().map_or("", |(_, value)| value);
+            if let Some((service, time)) = times.remove_entry(name) {
+                of_type.insert(service, Covered { time, amount: group.summary.amount });
             }
         }
-        Ok(coverage)
     }
+    Ok(coverage)
 }
 
 /// The further parts of a profiler come from the processes of the first one, but its synonyms come from others.

@@ -143,7 +143,9 @@ impl Store {
     async fn run_within<R: QuerierRequest>(self: &Arc<Self>, max_bytes: usize, request: R) -> (R::Response, usize) {
         let limits = QueryLimits::new([(&TenantId::anonymous(), &Limits::default())], END_MS * 1_000_000);
         let (limits, request) = decode_request(&encode_request(&limits, &request.into()).unwrap()).unwrap();
-        let answer = Session::new(self.clone(), Arc::new(limits), max_bytes).answer(request).await.unwrap();
+        let answer = flamestore_analysis::answer(Session::new(self.clone(), Arc::new(limits), max_bytes), request)
+            .await
+            .unwrap();
         let response = R::response(decode_response(&encode_response(&answer.value).unwrap()).unwrap()).unwrap();
         (response, self.reads.swap(0, Ordering::Relaxed))
     }

@@ -148,7 +148,7 @@ pub(crate) async fn run(world: &World, request: impl Into<AnyRequest>, uses_summ
     let reader: Arc<dyn Reader> = if uses_summaries { engine } else { Arc::new(Samples(engine)) };
     let limits = world.compactor().admin.parts.overrides.of(&tenant);
     let limits = Arc::new(QueryLimits::new([(&tenant, &*limits)], world.clock.now_nanos()));
-    let answer = Session::new(reader, limits, 64 << 20).answer(request.into()).await.unwrap();
+    let answer = flamestore_analysis::answer(Session::new(reader, limits, 64 << 20), request.into()).await.unwrap();
     answer.map(|response| serde_json::to_value(response).unwrap())
 }
 

@@ -6,7 +6,7 @@ use axum::extract::{RawQuery, State};
 use axum::response::Response;
 use flamestore_analysis::Caller;
 use flamestore_analysis::select::CheckedSelect;
-use flamestore_analysis::times::SeriesTimes;
+use flamestore_analysis::times::{SeriesTimes, read_times};
 use flamestore_ingest::ContentId;
 use flamestore_model::labels::names;
 use flamestore_model::{Fault, FaultId, Matcher, ProfileType, Selector, TenantId, TimeRange};
@@ -46,7 +46,7 @@ async fn read(frontend: &Frontend, caller: &Caller, query: Option<String>) -> Re
     let profiles = select.over(TimeRange::from_millis(from_ms, until_ms));
     let session = frontend.session_of_samples(&caller.limits);
     times.series = frontend
-        .compute_in(session, caller, async |session| session.times(profiles, ContentId::is_imported).await)
+        .compute_in(session, caller, async |session| read_times(session, profiles, ContentId::is_imported).await)
         .await?;
     if caller.report.completeness().without_losses().lacks_data() {
         let message =

@@ -5,7 +5,7 @@ use std::io;
 use axum::body::{Body, Bytes};
 use axum::response::{IntoResponse, Response};
 use flamestore_analysis::Caller;
-use flamestore_analysis::export::ExportRequest;
+use flamestore_analysis::export::{ExportRequest, exported_profile, exported_tree};
 use flamestore_flamegraph::collapsed::Lines;
 use flamestore_flamegraph::dot::DEFAULT_NODES;
 use flamestore_flamegraph::{PprofMeta, ProfileMerge};
@@ -80,7 +80,7 @@ impl Frontend {
     ) -> Result<(ProfileMerge, PprofMeta, ResponseMemory), Fault> {
         let (profile, meta, memory) = self
             .compute(caller, async |session| {
-                let (profile, meta) = session.exported_profile(request).await?;
+                let (profile, meta) = exported_profile(session, request).await?;
                 let memory = self.context.responses.hold(&caller.limits.tenants(), profile.bytes())?;
                 Ok((profile, meta, memory))
             })
@@ -91,7 +91,7 @@ impl Frontend {
     async fn collapsed_file(&self, caller: &Caller, request: ExportRequest) -> Result<StackFile, Fault> {
         let (is_empty, mut lines, memory) = self
             .compute(caller, async |session| {
-                let tree = session.exported_tree(request).await?;
+                let tree = exported_tree(session, request).await?;
                 let memory = self.context.responses.hold(&caller.limits.tenants(), tree.bytes())?;
                 blocking(move || (tree.total() == 0, Lines::of(tree), memory)).await
             })

@@ -6,11 +6,11 @@ use flamestore_contract::{Answer, Merger, Query};
 use flamestore_flamegraph::{Diff, ListedOrigin, Tree, TreeLabels};
 use flamestore_model::frame::OwnCode;
 use flamestore_model::{Fault, Select, TimeRange, TreeQuery};
+use flamestore_plan::Session;
 use flamestore_report::graph::{DifferenceGraph, NameOrigin};
 use flamestore_tasks::blocking;
 
 use super::parts::Parts;
-use crate::session::Session;
 
 /// The sum of the slices of a side, with their stored names.
 struct SideTree {
@@ -19,24 +19,22 @@ struct SideTree {
     service: String,
 }
 
-impl Session {
-    pub(super) async fn graph_of_sides(
-        &self,
-        [left, right]: [Merger; 2],
-        sides: &[Parts; 2],
-        labels: Option<TreeLabels>,
-        max_nodes: usize,
-    ) -> Result<DifferenceGraph, Fault> {
-        let tree_of = |slices: Merger, side: &Parts| {
-            let kind = Query::Tree(TreeQuery::whole(Select::everything(TimeRange::EMPTY)));
-            let merged = slices.answer(&kind, Answer::whole(()));
-            self.note_truncation(merged.is_partial());
-            Ok::<_, Fault>(SideTree { tree: merged.tree()?.value, service: side.facts.labels.service.clone() })
-        };
-        let trees = [tree_of(left, &sides[0])?, tree_of(right, &sides[1])?];
-        let limits = self.limits.clone();
-        blocking(move || graph_of(trees, labels.as_ref(), &limits.own_code, max_nodes)).await
-    }
+pub(super) async fn graph_of_sides(
+    session: &Session,
+    [left, right]: [Merger; 2],
+    sides: &[Parts; 2],
+    labels: Option<TreeLabels>,
+    max_nodes: usize,
+) -> Result<DifferenceGraph, Fault> {
+    let tree_of = |slices: Merger, side: &Parts| {
+        let kind = Query::Tree(TreeQuery::whole(Select::everything(TimeRange::EMPTY)));
+        let merged = slices.answer(&kind, Answer::whole(()));
+        session.note_truncation(merged.is_partial());
+        Ok::<_, Fault>(SideTree { tree: merged.tree()?.value, service: side.facts.labels.service.clone() })
+    };
+    let trees = [tree_of(left, &sides[0])?, tree_of(right, &sides[1])?];
+    let limits = session.limits.clone();
+    blocking(move || graph_of(trees, labels.as_ref(), &limits.own_code, max_nodes)).await
 }
 
 fn graph_of(

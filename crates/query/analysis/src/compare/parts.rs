@@ -6,11 +6,12 @@ use flamestore_contract::Query;
 use flamestore_flamegraph::quantity::{Quantities, QuantityOptions, QuantityPoint, Summary};
 use flamestore_model::time::{DAY_MS, HOUR_MS, MINUTE_MS};
 use flamestore_model::{Fault, Matcher, TimeRange, TreeQuery};
+use flamestore_plan::{Session, finished};
 use flamestore_verdict::comparison::side::{SideFacts, SideLabels, Slice, lasting_instances};
 
-use crate::quantities::{QuantitiesRequest, finished, quantity_query};
+use crate::periods::series_and_period;
+use crate::quantities::{QuantitiesRequest, quantity_query};
 use crate::select::CheckedSelect;
-use crate::session::Session;
 use crate::stacktraces::MergeRequest;
 
 /// Maximum numbers of slices and of single instances.
@@ -63,41 +64,38 @@ impl Part {
     }
 }
 
-impl Session {
-    pub(super) async fn parts_of_sides(&self, [left, right]: [&MergeRequest; 2]) -> Result<[Parts; 2], Fault> {
-        let parts = async |side, name| Box::pin(self.parts_of_side(side)).await.map_err(|fault| fault.at(name));
-        futures::try_join!(parts(left, "left"), parts(right, "right")).map(<[Parts; 2]>::from)
-    }
+pub(super) async fn parts_of_sides(session: &Session, [left, right]: [&MergeRequest; 2]) -> Result<[Parts; 2], Fault> {
+    let parts = async |side, name| Box::pin(parts_of_side(session, side)).await.map_err(|fault| fault.at(name));
+    futures::try_join!(parts(left, "left"), parts(right, "right")).map(<[Parts; 2]>::from)
+}
 
-    async fn parts_of_side(&self, side: &MergeRequest) -> Result<Parts, Fault> {
-        // A side that is older than the maximum lookback has no parts.
-        let Some(range) = side.range(&self.limits)? else { return Ok(Parts::default()) };
-        let (series, period) = self.series_and_period(side.wanted.over(range).select).await?;
-        let labels = SideLabels::of(&series, &self.limits.deployment_labels);
-        let [start_ms, end_ms] = limits_ms(range);
-        let options = by_instance(&labels, range);
-        let request = QuantitiesRequest { wanted: side.wanted.clone(), start_ms: side.start_ms, end_ms, options };
-        let quantities = finished(self.read(Query::Quantities(request.query(&self.limits)?)).await?).await?;
-        let facts = SideFacts::new(start_ms..end_ms, labels, period, &quantities);
-        Ok(Parts::new(&side.wanted, range, facts, quantities))
-    }
+async fn parts_of_side(session: &Session, side: &MergeRequest) -> Result<Parts, Fault> {
+    // A side that is older than the maximum lookback has no parts.
+    let Some(range) = side.range(&session.limits)? else { return Ok(Parts::default()) };
+    let (series, period) = series_and_period(session, side.wanted.over(range).select).await?;
+    let labels = SideLabels::of(&series, &session.limits.deployment_labels);
+    let [start_ms, end_ms] = limits_ms(range);
+    let options = by_instance(&labels, range);
+    let request = QuantitiesRequest { wanted: side.wanted.clone(), start_ms: side.start_ms, end_ms, options };
+    let quantities = finished(session.read(Query::Quantities(request.query(&session.limits)?)).await?).await?;
+    let facts = SideFacts::new(start_ms..end_ms, labels, period, &quantities);
+    Ok(Parts::new(&side.wanted, range, facts, quantities))
+}
 
-    /// Divides a side again, within a part of its range.
-    pub(super) async fn parts_within(
-        &self,
-        whole: Parts,
-        wanted: &CheckedSelect,
-        time_ms: Option<Range<i64>>,
-    ) -> Result<Parts, Fault> {
-        let Some(time_ms) = time_ms else { return Ok(whole) };
-        let SideFacts { labels, period, summary, .. } = whole.facts;
-        let range = TimeRange::from_millis(time_ms.start, time_ms.end);
-        let query = quantity_query(wanted, range, Some(range), by_instance(&labels, range));
-        let quantities = finished(self.read(Query::Quantities(query)).await?).await?;
-        let facts =
-            SideFacts { before_narrowing: Some(summary), ..SideFacts::new(time_ms, labels, period, &quantities) };
-        Ok(Parts::new(wanted, range, facts, quantities))
-    }
+/// Divides a side again, within a part of its range.
+pub(super) async fn parts_within(
+    session: &Session,
+    whole: Parts,
+    wanted: &CheckedSelect,
+    time_ms: Option<Range<i64>>,
+) -> Result<Parts, Fault> {
+    let Some(time_ms) = time_ms else { return Ok(whole) };
+    let SideFacts { labels, period, summary, .. } = whole.facts;
+    let range = TimeRange::from_millis(time_ms.start, time_ms.end);
+    let query = quantity_query(wanted, range, Some(range), by_instance(&labels, range));
+    let quantities = finished(session.read(Query::Quantities(query)).await?).await?;
+    let facts = SideFacts { before_narrowing: Some(summary), ..SideFacts::new(time_ms, labels, period, &quantities) };
+    Ok(Parts::new(wanted, range, facts, quantities))
 }
 
 fn by_instance(labels: &SideLabels, range: TimeRange) -> QuantityOptions {

@@ -6,13 +6,12 @@ use std::sync::Arc;
 use flamestore_contract::CodeDecoder;
 use flamestore_flamegraph::summary::{CodeTable, CodeValues, Section};
 use flamestore_model::Fault;
+use flamestore_plan::{Interrupt, Piece};
 use futures::StreamExt;
 
 use super::frames::{Frames, PartSection};
 use super::parts::{Part, Parts};
 use super::rows::{Scales, Side};
-use crate::summaries::interrupt::Interrupt;
-use crate::summaries::plan::Piece;
 
 /// Number of batches that are fetched concurrently. Each has about 64 Ki rows.
 pub(super) const PARALLEL_READS: usize = 32;

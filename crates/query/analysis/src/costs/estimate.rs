@@ -3,37 +3,33 @@
 use flamestore_contract::Query;
 use flamestore_flamegraph::summary::FEW_SERVICES;
 use flamestore_model::Fault;
+use flamestore_plan::{Plan, Session, narrowed};
 
 use super::parts::Parts;
-use crate::session::Session;
-use crate::summaries::narrowed;
-use crate::summaries::plan::Plan;
 
 /// Stacks with this many bytes of symbols are read in a few seconds.
 const MAX_EXACT_SYMBOL_BYTES: u64 = 8 << 20;
 /// The number of services whose stacks are read even so.
 const LARGEST_SERVICES: usize = 32;
 
-impl Session {
-    /// Returns whether the samples that an exact plan needs have too many symbols.
-    pub(super) async fn needs_estimate(&self, parts: &Parts, exact: Option<&Plan>) -> Result<bool, Fault> {
-        if parts.parts.len() <= FEW_SERVICES {
-            return Ok(false);
-        }
-        let mut queries = Vec::new();
-        for (service, range) in exact.map_or(vec![(None, parts.range)], |plan| plan.rest().collect()) {
-            let mut select = parts.wanted.over(range).select;
-            narrowed(&mut select, service);
-            queries.push(Query::Cost { select, exact: false });
-        }
-        let mut results = self.read_all(&queries);
-        let mut symbol_bytes = 0;
-        for _ in &queries {
-            let cost = results.next().await?.cost()?.value;
-            symbol_bytes += cost.heads.symbol_bytes + cost.blocks.symbol_bytes;
-        }
-        Ok(symbol_bytes > MAX_EXACT_SYMBOL_BYTES)
+/// Returns whether the samples that an exact plan needs have too many symbols.
+pub(super) async fn needs_estimate(session: &Session, parts: &Parts, exact: Option<&Plan>) -> Result<bool, Fault> {
+    if parts.parts.len() <= FEW_SERVICES {
+        return Ok(false);
     }
+    let mut queries = Vec::new();
+    for (service, range) in exact.map_or(vec![(None, parts.range)], |plan| plan.rest().collect()) {
+        let mut select = parts.wanted.over(range).select;
+        narrowed(&mut select, service);
+        queries.push(Query::Cost { select, exact: false });
+    }
+    let mut results = session.read_all(&queries);
+    let mut symbol_bytes = 0;
+    for _ in &queries {
+        let cost = results.next().await?.cost()?.value;
+        symbol_bytes += cost.heads.symbol_bytes + cost.blocks.symbol_bytes;
+    }
+    Ok(symbol_bytes > MAX_EXACT_SYMBOL_BYTES)
 }
 
 /// The amount of a part, by where its frames come from.

@@ -11,6 +11,7 @@ use flamestore_model::marks::{Mark, Marks};
 use flamestore_model::measure::{Gauge, is_estimate};
 use flamestore_model::short_types::StoredTypes;
 use flamestore_model::{Fault, ProfileType, TimeRange};
+use flamestore_plan::{CountedPart, Session, finished};
 use flamestore_report::costs::CostReport;
 use flamestore_report::regressions::CORES;
 use flamestore_report::wording::cost_unit;
@@ -18,12 +19,10 @@ use foldhash::HashMap;
 
 use super::CostsRequest;
 use super::rows::Side;
-use crate::known_time::DataTimes;
-use crate::profilers::CountedPart;
-use crate::quantities::{finished, quantity_query, without_end};
+use crate::known_time::{DataTimes, known_seconds};
+use crate::quantities::{quantity_query, without_end};
 use crate::select::CheckedSelect;
-use crate::session::Session;
-use crate::types::Counted;
+use crate::types::{Counted, count_profilers};
 
 /// A report is marked if its services, weighted by their costs, have data for less of the time.
 const MIN_COVERAGE: f64 = 0.9;
@@ -89,122 +88,114 @@ fn running_seconds(parts: &mut [&Part]) -> Option<f64> {
     Some(running_ms as f64 / 1e3)
 }
 
-impl Session {
-    /// Returns a report without rows, and the parts that count. `stored` has the types of the range.
-    pub(super) async fn cost_parts(
-        &self,
-        request: &CostsRequest,
-        side: Side,
-        range: Option<TimeRange>,
-        stored: &StoredTypes,
-        unit: &str,
-    ) -> Result<(CostReport, Vec<Parts>), Fault> {
-        let CostsRequest { profile_type: wanted, selector, .. } = request;
-        let best = wanted.among(&stored.all())?;
-        let mut report = CostReport { unit: unit.to_owned(), ..CostReport::default() };
-        let Some(asked) = range else { return Ok((report, Vec::new())) };
-        let Counted { parts, left_out } =
-            self.count(wanted, stored, selector, asked, &|other| unit_of(other) == unit).await?;
-        report.left_out = left_out;
+/// Returns a report without rows, and the parts that count. `stored` has the types of the range.
+pub(super) async fn cost_parts(
+    session: &Session,
+    request: &CostsRequest,
+    side: Side,
+    range: Option<TimeRange>,
+    stored: &StoredTypes,
+    unit: &str,
+) -> Result<(CostReport, Vec<Parts>), Fault> {
+    let CostsRequest { profile_type: wanted, selector, .. } = request;
+    let best = wanted.among(&stored.all())?;
+    let mut report = CostReport { unit: unit.to_owned(), ..CostReport::default() };
+    let Some(asked) = range else { return Ok((report, Vec::new())) };
+    let Counted { parts, left_out } =
+        count_profilers(session, wanted, stored, selector, asked, &|other| unit_of(other) == unit).await?;
+    report.left_out = left_out;
 
-        let range = without_end(asked);
-        let group_by: Vec<String> = [SERVICE_NAME].into_iter().chain(request.rows.label()).map(str::to_owned).collect();
-        let mut all = Vec::new();
-        for part in parts {
-            let mut wanted = CheckedSelect::new(part.profile_type, selector.clone());
-            wanted.selector.matchers.extend(part.services.matchers);
-            all.push(Parts {
-                side,
+    let range = without_end(asked);
+    let group_by: Vec<String> = [SERVICE_NAME].into_iter().chain(request.rows.label()).map(str::to_owned).collect();
+    let mut all = Vec::new();
+    for part in parts {
+        let mut wanted = CheckedSelect::new(part.profile_type, selector.clone());
+        wanted.selector.matchers.extend(part.services.matchers);
+        all.push(Parts { side, wanted, range: range.cut(part.range), group_by: group_by.clone(), parts: Vec::new() });
+    }
+    let Some(data) = measure_parts(session, &mut all).await? else { return Ok((report, Vec::new())) };
+    let mut all = by_profiler(session, all).await?;
+    all.retain(|of_type| !of_type.parts.is_empty());
+
+    report.is_short_run = request.reads_as_amount(QuantityKind::of(&best), data.first_ms, data.last_ms);
+    let range_seconds = request.until_ms.saturating_sub(request.from_ms) as f64 / 1e3;
+    let fits_range = request.has_default_range && is_short_run(data.first_ms, data.last_ms, range_seconds);
+    report.seconds = match fits_range {
+        true => data.seconds(),
+        false => known_seconds(session, range, data).await?,
+    };
+    let mut measured_total = 0.0;
+    let mut covered_total = 0.0;
+    for part in all.iter_mut().flat_map(|of_type| &mut of_type.parts) {
+        part.cost /= report.seconds;
+        report.total += part.cost;
+        measured_total += part.cost * part.measured_share;
+        covered_total += part.cost * (part.covered_seconds / report.seconds).min(1.0);
+        report.marks |= part.marks;
+    }
+    if !report.is_short_run && covered_total < MIN_COVERAGE * report.total {
+        report.marks.insert(Mark::PART_OF_RANGE);
+    }
+    let has_estimate = all.iter().flat_map(|of_type| &of_type.parts).any(|part| is_estimate(part.measured_share));
+    report.measured_total = has_estimate.then_some(measured_total);
+    let types: BTreeSet<&ProfileType> = all.iter().map(|of_type| &of_type.wanted.profile_type).collect();
+    report.profile_types = types.into_iter().map(ToString::to_string).collect();
+    Ok((report, all))
+}
+
+/// Divides the parts that were measured without some profiles, because summaries have the functions of all.
+async fn by_profiler(session: &Session, measured: Vec<Parts>) -> Result<Vec<Parts>, Fault> {
+    let mut divisions = Vec::new();
+    for of_type in &measured {
+        divisions.push(session.division_of(of_type.wanted.over(of_type.range).select).await?);
+    }
+    let mut all = Vec::new();
+    for (of_type, division) in measured.into_iter().zip(divisions) {
+        if division.is_empty() {
+            all.push(of_type);
+            continue;
+        }
+        let mut divided = Vec::new();
+        for CountedPart { part, .. } in division.iter() {
+            let mut wanted = of_type.wanted.clone();
+            wanted.selector.matchers.extend(part.services.matchers.iter().cloned());
+            let range = of_type.range.cut(part.range);
+            divided.push(Parts {
+                side: of_type.side,
                 wanted,
-                range: range.cut(part.range),
-                group_by: group_by.clone(),
+                range,
+                group_by: of_type.group_by.clone(),
                 parts: Vec::new(),
             });
         }
-        let Some(data) = self.measure(&mut all).await? else { return Ok((report, Vec::new())) };
-        let mut all = self.by_profiler(all).await?;
-        all.retain(|of_type| !of_type.parts.is_empty());
-
-        report.is_short_run = request.reads_as_amount(QuantityKind::of(&best), data.first_ms, data.last_ms);
-        let range_seconds = request.until_ms.saturating_sub(request.from_ms) as f64 / 1e3;
-        let fits_range = request.has_default_range && is_short_run(data.first_ms, data.last_ms, range_seconds);
-        report.seconds = match fits_range {
-            true => data.seconds(),
-            false => self.known_seconds(range, data).await?,
-        };
-        let mut measured_total = 0.0;
-        let mut covered_total = 0.0;
-        for part in all.iter_mut().flat_map(|of_type| &mut of_type.parts) {
-            part.cost /= report.seconds;
-            report.total += part.cost;
-            measured_total += part.cost * part.measured_share;
-            covered_total += part.cost * (part.covered_seconds / report.seconds).min(1.0);
-            report.marks |= part.marks;
-        }
-        if !report.is_short_run && covered_total < MIN_COVERAGE * report.total {
-            report.marks.insert(Mark::PART_OF_RANGE);
-        }
-        let has_estimate = all.iter().flat_map(|of_type| &of_type.parts).any(|part| is_estimate(part.measured_share));
-        report.measured_total = has_estimate.then_some(measured_total);
-        let types: BTreeSet<&ProfileType> = all.iter().map(|of_type| &of_type.wanted.profile_type).collect();
-        report.profile_types = types.into_iter().map(ToString::to_string).collect();
-        Ok((report, all))
-    }
-
-    /// Divides the parts that were measured without some profiles, because summaries have the functions of all.
-    async fn by_profiler(&self, measured: Vec<Parts>) -> Result<Vec<Parts>, Fault> {
-        let mut divisions = Vec::new();
-        for of_type in &measured {
-            divisions.push(self.division_of(of_type.wanted.over(of_type.range).select).await?);
-        }
-        let mut all = Vec::new();
-        for (of_type, division) in measured.into_iter().zip(divisions) {
-            if division.is_empty() {
-                all.push(of_type);
-                continue;
-            }
-            let mut divided = Vec::new();
-            for CountedPart { part, .. } in division.iter() {
-                let mut wanted = of_type.wanted.clone();
-                wanted.selector.matchers.extend(part.services.matchers.iter().cloned());
-                let range = of_type.range.cut(part.range);
-                divided.push(Parts {
-                    side: of_type.side,
-                    wanted,
-                    range,
-                    group_by: of_type.group_by.clone(),
-                    parts: Vec::new(),
-                });
-            }
-            self.measure(&mut divided).await?;
-            let numbers = of_type.numbers();
-            for (of_profiler, counted) in divided.iter_mut().zip(division.iter()) {
-                for part in &mut of_profiler.parts {
-                    part.marks.set(Mark::TWO_PROFILERS, counted.is_guess);
-                    // The other profiler has the rest of the time.
-                    if let Some(at) = numbers.get(&(&*part.service, &*part.value)) {
-                        part.covered_seconds = of_type.parts[*at].covered_seconds;
-                    }
+        measure_parts(session, &mut divided).await?;
+        let numbers = of_type.numbers();
+        for (of_profiler, counted) in divided.iter_mut().zip(division.iter()) {
+            for part in &mut of_profiler.parts {
+                part.marks.set(Mark::TWO_PROFILERS, counted.is_guess);
+                // The other profiler has the rest of the time.
+                if let Some(at) = numbers.get(&(&*part.service, &*part.value)) {
+                    part.covered_seconds = of_type.parts[*at].covered_seconds;
                 }
             }
-            all.extend(divided);
         }
-        Ok(all)
+        all.extend(divided);
     }
+    Ok(all)
+}
 
-    /// Fills in the parts, with amounts as their costs. Returns the times of their data.
-    async fn measure(&self, all: &mut [Parts]) -> Result<Option<DataTimes>, Fault> {
-        let queries: Vec<Query> = all.iter().map(|of_type| Query::Quantities(of_type.query(of_type.range))).collect();
-        let mut results = self.read_all(&queries);
-        let mut times = Vec::new();
-        for of_type in all {
-            let quantities = finished(results.next().await?).await?;
-            times.extend(DataTimes::of(&quantities));
-            let groups = quantities.groups.iter().filter(|group| group.summary.amount > 0.0);
-            of_type.parts = groups.map(|group| of_type.part(group)).collect();
-        }
-        Ok(times.into_iter().reduce(DataTimes::span))
+/// Fills in the parts, with amounts as their costs. Returns the times of their data.
+async fn measure_parts(session: &Session, all: &mut [Parts]) -> Result<Option<DataTimes>, Fault> {
+    let queries: Vec<Query> = all.iter().map(|of_type| Query::Quantities(of_type.query(of_type.range))).collect();
+    let mut results = session.read_all(&queries);
+    let mut times = Vec::new();
+    for of_type in all {
+        let quantities = finished(results.next().await?).await?;
+        times.extend(DataTimes::of(&quantities));
+        let groups = quantities.groups.iter().filter(|group| group.summary.amount > 0.0);
+        of_type.parts = groups.map(|group| of_type.part(group)).collect();
     }
+    Ok(times.into_iter().reduce(DataTimes::span))
 }
 
 impl CostsRequest {

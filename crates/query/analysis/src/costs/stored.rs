@@ -6,14 +6,13 @@ use std::sync::Arc;
 use flamestore_contract::{AmountDecoder, CodeDecoder};
 use flamestore_flamegraph::summary::{CodeAmount, CodeTable, CodeValues};
 use flamestore_model::Fault;
+use flamestore_plan::{Interrupt, PieceRead, add_reads};
 use flamestore_tasks::blocking;
 use futures::StreamExt;
 
 use super::batches::{Batch, PARALLEL_READS};
 use super::rows::StoredPlace;
 use super::table::Table;
-use crate::summaries::execute::{PieceRead, add_reads};
-use crate::summaries::interrupt::Interrupt;
 
 /// The rows of a section that one name selects. Only the stacks tell how often such functions are together.
 #[derive(Default)]

@@ -9,14 +9,13 @@ use std::sync::Arc;
 use flamestore_contract::{CodeDecoder, TotalDecoder};
 use flamestore_flamegraph::summary::{CodeAmount, FunctionTotal};
 use flamestore_model::Fault;
+use flamestore_plan::{Interrupt, add_fetched};
 use foldhash::{HashMap, HashSet};
 use futures::future::join_all;
 
 use super::batches::{Batch, PARALLEL_READS};
 use super::table::{Table, wrong_id};
 use crate::advice::{has_rules, rule_of};
-use crate::summaries::execute::add_fetched;
-use crate::summaries::interrupt::Interrupt;
 
 /// Above this number of functions, their rules are forgotten and decided again.
 const MAX_KNOWN_FUNCTIONS: usize = 200_000;

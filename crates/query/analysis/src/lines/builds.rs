@@ -7,12 +7,12 @@ use flamestore_contract::Query;
 use flamestore_model::frame::function_of;
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, LabelSet, Labels, Matcher, TreeQuery, value_of};
+use flamestore_plan::Session;
 use flamestore_report::lines::UnreadVersion;
 use flamestore_verdict::labels::version_label;
 
 use super::{GIT_REF, MAX_BUILDS, REPOSITORY, ROOT_PATH};
 use crate::confined::containing;
-use crate::session::Session;
 
 pub(super) struct ReadPlan {
     /// The labels of each part, and its query.

@@ -7,14 +7,15 @@ use flamestore_detect::{Finding, History, HistoryScope};
 use flamestore_flamegraph::{LibraryTotals, Tree};
 use flamestore_model::frame::OwnCode;
 use flamestore_model::{Fault, TreeQuery};
+use flamestore_plan::with_origins;
 use flamestore_report::regressions::SourcePosition;
 use flamestore_verdict::regressions::details::has_most_of_growth;
 use flamestore_verdict::regressions::owner::{Owner, owner_in};
 
 use super::history::StoredHistory;
 use crate::advice::{Remedy, amounts_by_rule, remedy_of};
+use crate::changed_line::read_changed_line;
 use crate::confined::containing;
-use crate::origins::with_origins;
 use crate::quantities::without_end;
 
 impl StoredHistory<'_> {
@@ -58,6 +59,6 @@ impl StoredHistory<'_> {
         place: &str,
         old_part: f64,
     ) -> Result<Option<SourcePosition>, Fault> {
-        self.session.changed_line(self.stacks_of(scopes, function)?, place, old_part).await
+        read_changed_line(self.session, self.stacks_of(scopes, function)?, place, old_part).await
     }
 }

@@ -14,7 +14,7 @@ use flamestore_verdict::regressions::details;
 use flamestore_verdict::regressions::owner::Owner;
 
 use super::history::StoredHistory;
-use crate::confined::{Confined, Grown, unless_refused};
+use crate::confined::{Confined, Grown, confine, unless_refused};
 
 impl StoredHistory<'_> {
     /// `all` are the results of the same detection. Returns the finding in the form in which it is stored, and its description.
@@ -152,7 +152,7 @@ impl StoredHistory<'_> {
             instances: Sides { before: None, after: None },
         };
         Confined { endpoint: regression.endpoint, instances: regression.instance_names, label: regression.label } =
-            self.session.confine(&grown).await?;
+            confine(self.session, &grown).await?;
         if !regression.instance_names.is_empty() {
             regression.instances.affected = found.instances.total.min(regression.instance_names.len() as u32);
         }

@@ -20,6 +20,7 @@ use flamestore_model::{
     Fault, LabelQuery, LabelSet, LabelsWanted, Matcher, ProfileType, Select, Selector, SeriesPoints, TimeRange,
     TreeQuery, TypeWanted, value_of,
 };
+use flamestore_plan::{Session, finished, with_origins};
 use flamestore_report::regressions::Deployment;
 use flamestore_tasks::blocking;
 use flamestore_verdict::labels::{
@@ -34,11 +35,10 @@ use flamestore_verdict::regressions::{subjects, workloads};
 use super::subjects::is_about_type;
 use super::{RegressionRequest, Subject};
 use crate::confined::unless_refused;
-use crate::metadata::BoundsRequest;
-use crate::origins::with_origins;
-use crate::quantities::{finished, quantity_query, without_end};
+use crate::metadata::{BoundsRequest, answer_bounds};
+use crate::periods::series_and_period;
+use crate::quantities::{quantity_query, without_end};
 use crate::select::CheckedSelect;
-use crate::session::Session;
 
 /// Maximum number of versions of a timeline. Those that ran last are kept.
 const MAX_VERSIONS: usize = 200;
@@ -115,151 +115,147 @@ pub(super) struct StoredHistory<'a> {
     pub(super) function_labels: TreeLabels,
 }
 
-impl Session {
-    /// Opens the history of a subject. Its series in the range, and in `lookback_ms` before it, decide which labels name
-    /// versions and instances.
-    pub(super) async fn history(
-        &self,
-        subject: &Subject,
-        request: &RegressionRequest,
-        lookback_ms: i64,
-        known_label: Option<&str>,
-    ) -> Result<StoredHistory<'_>, Fault> {
-        let (mut history, select) = self.history_without_labels(subject, request, lookback_ms, false).await?;
-        let (series, period) = self.series_and_period(select).await?;
-        let series = history.select_workload(series);
-        let series =
-            history.select_deployment(series, request.from_ms.saturating_sub(lookback_ms), request.until_ms).await?;
-        history.mixes_deployments = mixes_deployments(&subject.deployment, &series, &self.limits.deployment_labels);
-        history.remember_alert_labels(&series);
-        history.period = period;
-        history.choose_labels(&series, known_label);
-        history.misses_leaks = misses_leaks(&series);
-        history.varying_labels = varying_labels(&series);
-        history.other_labels = other_labels(&series, &self.limits.version_labels);
-        history.mixes_workloads = subject.workload.is_none() && workloads::names(&Vec::from_iter(&series)).len() > 1;
-        Ok(history)
-    }
+/// Opens the history of a subject. Its series in the range, and in `lookback_ms` before it, decide which labels name
+/// versions and instances.
+pub(super) async fn read_history<'a>(
+    session: &'a Session,
+    subject: &Subject,
+    request: &RegressionRequest,
+    lookback_ms: i64,
+    known_label: Option<&str>,
+) -> Result<StoredHistory<'a>, Fault> {
+    let (mut history, select) = history_without_labels(session, subject, request, lookback_ms, false).await?;
+    let (series, period) = series_and_period(session, select).await?;
+    let series = history.select_workload(series);
+    let series =
+        history.select_deployment(series, request.from_ms.saturating_sub(lookback_ms), request.until_ms).await?;
+    history.mixes_deployments = mixes_deployments(&subject.deployment, &series, &session.limits.deployment_labels);
+    history.remember_alert_labels(&series);
+    history.period = period;
+    history.choose_labels(&series, known_label);
+    history.misses_leaks = misses_leaks(&series);
+    history.varying_labels = varying_labels(&series);
+    history.other_labels = other_labels(&series, &session.limits.version_labels);
+    history.mixes_workloads = subject.workload.is_none() && workloads::names(&Vec::from_iter(&series)).len() > 1;
+    Ok(history)
+}
 
-    /// Opens a history that knows only its versions. Summaries have their labels, but not whole series.
-    pub(super) async fn history_of_versions(
-        &self,
-        subject: &Subject,
-        request: &RegressionRequest,
-        lookback_ms: i64,
-    ) -> Result<StoredHistory<'_>, Fault> {
-        let has_history = self.limits.tenants.iter().any(|tenant| tenant.summaries_from_nanos.is_some());
-        let (mut history, select) = self.history_without_labels(subject, request, lookback_ms, has_history).await?;
-        let names = [DIGEST_LABEL, TAG_LABEL, WORKLOAD_LABEL].map(str::to_owned);
-        let mut names = [&self.limits.version_labels[..], &names, &[names::SERVICE_NAME.to_owned()]].concat();
-        let dividing = self.limits.deployment_labels.iter().filter(|group| subject.deployment.contains_key(&group[0]));
-        names.extend(dividing.flatten().cloned());
-        let mut series = self.labels(LabelQuery { select: select.clone(), wanted: LabelsWanted::Of(names) }).await?;
-        // If one of these labels has appeared later, the pods tell which series belong together.
-        let has_appeared = |name| BTreeSet::from_iter(series.iter().map(|set| value_of(set, name).is_some())).len() > 1;
-        if has_appeared(DIGEST_LABEL) || has_appeared(WORKLOAD_LABEL) {
-            series = self.labels(LabelQuery { select, wanted: LabelsWanted::All }).await?;
-        }
-        let series = history.select_workload(series);
-        let series =
-            history.select_deployment(series, request.from_ms.saturating_sub(lookback_ms), request.until_ms).await?;
-        history.choose_labels(&series, None);
-        Ok(history)
+/// Opens a history that knows only its versions. Summaries have their labels, but not whole series.
+pub(super) async fn history_of_versions<'a>(
+    session: &'a Session,
+    subject: &Subject,
+    request: &RegressionRequest,
+    lookback_ms: i64,
+) -> Result<StoredHistory<'a>, Fault> {
+    let has_history = session.limits.tenants.iter().any(|tenant| tenant.summaries_from_nanos.is_some());
+    let (mut history, select) = history_without_labels(session, subject, request, lookback_ms, has_history).await?;
+    let names = [DIGEST_LABEL, TAG_LABEL, WORKLOAD_LABEL].map(str::to_owned);
+    let mut names = [&session.limits.version_labels[..], &names, &[names::SERVICE_NAME.to_owned()]].concat();
+    let dividing = session.limits.deployment_labels.iter().filter(|group| subject.deployment.contains_key(&group[0]));
+    names.extend(dividing.flatten().cloned());
+    let mut series = session.labels(LabelQuery { select: select.clone(), wanted: LabelsWanted::Of(names) }).await?;
+    // If one of these labels has appeared later, the pods tell which series belong together.
+    let has_appeared = |name| BTreeSet::from_iter(series.iter().map(|set| value_of(set, name).is_some())).len() > 1;
+    if has_appeared(DIGEST_LABEL) || has_appeared(WORKLOAD_LABEL) {
+        series = session.labels(LabelQuery { select, wanted: LabelsWanted::All }).await?;
     }
+    let series = history.select_workload(series);
+    let series =
+        history.select_deployment(series, request.from_ms.saturating_sub(lookback_ms), request.until_ms).await?;
+    history.choose_labels(&series, None);
+    Ok(history)
+}
 
-    /// Also returns the selection of the series that decide its labels.
-    async fn history_without_labels(
-        &self,
-        subject: &Subject,
-        request: &RegressionRequest,
-        lookback_ms: i64,
-        reads_summaries: bool,
-    ) -> Result<(StoredHistory<'_>, Select), Fault> {
-        let candidates = &self.limits.version_labels;
-        let applies = |matcher: &&Matcher| {
-            !is_about_type(matcher) && matcher.name != names::SERVICE_NAME && !candidates.contains(&matcher.name)
-        };
-        let mut history =
-            self.open_history(subject, request.selector.matchers.iter().filter(applies).cloned().collect());
-        history.reads_summaries = reads_summaries;
-        if request.until_ms.saturating_sub(request.from_ms) > LONG_RANGE_MS && !reads_summaries {
-            let bounds = self.bounds(BoundsRequest {}).await?;
-            history.oldest_ms = bounds.map_or(0, |range| range.from_nanos.max(0) / 1_000_000);
-        }
-        let range = history.readable_between(request.from_ms.saturating_sub(lookback_ms), request.until_ms);
-        let mut select = history.wanted(&HistoryScope::default()).within(range.map(without_end)).select;
-        select.selector.matchers.extend(subject.workload.as_deref().and_then(workloads::candidates));
-        Ok((history, select))
+/// Also returns the selection of the series that decide its labels.
+async fn history_without_labels<'a>(
+    session: &'a Session,
+    subject: &Subject,
+    request: &RegressionRequest,
+    lookback_ms: i64,
+    reads_summaries: bool,
+) -> Result<(StoredHistory<'a>, Select), Fault> {
+    let candidates = &session.limits.version_labels;
+    let applies = |matcher: &&Matcher| {
+        !is_about_type(matcher) && matcher.name != names::SERVICE_NAME && !candidates.contains(&matcher.name)
+    };
+    let mut history =
+        open_history(session, subject, request.selector.matchers.iter().filter(applies).cloned().collect());
+    history.reads_summaries = reads_summaries;
+    if request.until_ms.saturating_sub(request.from_ms) > LONG_RANGE_MS && !reads_summaries {
+        let bounds = answer_bounds(session, BoundsRequest {}).await?;
+        history.oldest_ms = bounds.map_or(0, |range| range.from_nanos.max(0) / 1_000_000);
     }
+    let range = history.readable_between(request.from_ms.saturating_sub(lookback_ms), request.until_ms);
+    let mut select = history.wanted(&HistoryScope::default()).within(range.map(without_end)).select;
+    select.selector.matchers.extend(subject.workload.as_deref().and_then(workloads::candidates));
+    Ok((history, select))
+}
 
-    /// Opens the history of a subject for the screen.
-    pub(super) fn history_with(
-        &self,
-        subject: &Subject,
-        points: ProgramPoints<'_>,
-        known_label: Option<&str>,
-    ) -> StoredHistory<'_> {
-        let mut history = self.open_history(subject, Vec::new());
-        let series: Vec<LabelSet> =
-            points.series.iter().map(|series| series.labels.iter().cloned().collect()).collect();
-        let series = history.select_workload(series);
-        let series = history.select_labelled_deployment(series);
-        history.choose_labels(&series, known_label);
-        let own =
-            points.series.into_iter().filter(|series| history.selector.matches(&series.labels)).cloned().collect();
-        history.loaded = Some(LoadedPoints { from_ms: points.from_ms, until_ms: points.until_ms, series: own });
-        history
-    }
+/// Opens the history of a subject for the screen.
+pub(super) fn history_with<'a>(
+    session: &'a Session,
+    subject: &Subject,
+    points: ProgramPoints<'_>,
+    known_label: Option<&str>,
+) -> StoredHistory<'a> {
+    let mut history = open_history(session, subject, Vec::new());
+    let series: Vec<LabelSet> = points.series.iter().map(|series| series.labels.iter().cloned().collect()).collect();
+    let series = history.select_workload(series);
+    let series = history.select_labelled_deployment(series);
+    history.choose_labels(&series, known_label);
+    let own = points.series.into_iter().filter(|series| history.selector.matches(&series.labels)).cloned().collect();
+    history.loaded = Some(LoadedPoints { from_ms: points.from_ms, until_ms: points.until_ms, series: own });
+    history
+}
 
-    /// Opens the history of exactly the series of a selector.
-    pub(super) fn history_of_series(
-        &self,
-        subject: &Subject,
-        selector: Selector,
-        series: &[LabelSet],
-    ) -> StoredHistory<'_> {
-        let mut history = StoredHistory { selector, ..self.open_history(subject, Vec::new()) };
-        history.choose_labels(series, None);
-        history.misses_leaks = misses_leaks(series);
-        history
-    }
+/// Opens the history of exactly the series of a selector.
+pub(super) fn history_of_series<'a>(
+    session: &'a Session,
+    subject: &Subject,
+    selector: Selector,
+    series: &[LabelSet],
+) -> StoredHistory<'a> {
+    let mut history = StoredHistory { selector, ..open_history(session, subject, Vec::new()) };
+    history.choose_labels(series, None);
+    history.misses_leaks = misses_leaks(series);
+    history
+}
 
-    fn open_history(&self, subject: &Subject, matchers: Vec<Matcher>) -> StoredHistory<'_> {
-        let mut selector = subject.selector();
-        // A request for one container has its condition already.
-        let further: Vec<Matcher> = matchers.into_iter().filter(|it| !selector.matchers.contains(it)).collect();
-        selector.matchers.extend(further);
-        StoredHistory {
-            session: self,
-            subject: subject.clone(),
-            selector,
-            deployment: Deployment::default(),
-            is_part_of_another: false,
-            own_from_ms: None,
-            mixes_deployments: false,
-            labels_for_alerts: Vec::new(),
-            version_label: None,
-            versions: 0,
-            digests: Digests::default(),
-            images: BTreeMap::new(),
-            instance_label: None,
-            processes: BTreeMap::new(),
-            has_endpoints: false,
-            misses_leaks: false,
-            period: None,
-            may_restart: true,
-            warm_up: WarmUp::Quick,
-            keeps_garbage: false,
-            mixes_workloads: false,
-            other_labels: Vec::new(),
-            varying_labels: Vec::new(),
-            further_part: None,
-            reads_summaries: false,
-            oldest_ms: 0,
-            library_totals: LibraryTotals::default(),
-            function_labels: TreeLabels::default(),
-            loaded: None,
-        }
+fn open_history<'a>(session: &'a Session, subject: &Subject, matchers: Vec<Matcher>) -> StoredHistory<'a> {
+    let mut selector = subject.selector();
+    // A request for one container has its condition already.
+    let further: Vec<Matcher> = matchers.into_iter().filter(|it| !selector.matchers.contains(it)).collect();
+    selector.matchers.extend(further);
+    StoredHistory {
+        session,
+        subject: subject.clone(),
+        selector,
+        deployment: Deployment::default(),
+        is_part_of_another: false,
+        own_from_ms: None,
+        mixes_deployments: false,
+        labels_for_alerts: Vec::new(),
+        version_label: None,
+        versions: 0,
+        digests: Digests::default(),
+        images: BTreeMap::new(),
+        instance_label: None,
+        processes: BTreeMap::new(),
+        has_endpoints: false,
+        misses_leaks: false,
+        period: None,
+        may_restart: true,
+        warm_up: WarmUp::Quick,
+        keeps_garbage: false,
+        mixes_workloads: false,
+        other_labels: Vec::new(),
+        varying_labels: Vec::new(),
+        further_part: None,
+        reads_summaries: false,
+        oldest_ms: 0,
+        library_totals: LibraryTotals::default(),
+        function_labels: TreeLabels::default(),
+        loaded: None,
     }
 }
 

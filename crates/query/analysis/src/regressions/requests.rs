@@ -12,7 +12,10 @@ use flamestore_verdict::traffic::mix::ChangedFunction;
 
 use super::history::StoredHistory;
 use crate::confined::unless_refused;
-use crate::traffic::{StoredCounts, StoredTraffic, changes_of};
+use crate::traffic::{
+    StoredCounts, StoredTraffic, changes_of, endpoint_behind, judge_traffic, stored_counts, traffic_of_sides,
+    warm_baseline,
+};
 
 /// A history and its counts.
 struct Counted<'a> {
@@ -122,7 +125,7 @@ impl StoredHistory<'_> {
     async fn counted(&self, from_ms: i64, until_ms: i64) -> Result<Option<Counted<'_>>, Fault> {
         let Some(range) = self.session.limits.readable(from_ms, until_ms) else { return Ok(None) };
         let counts =
-            unless_refused("counts of requests", self.session.stored_counts(&self.subject.service, range).await)?;
+            unless_refused("counts of requests", stored_counts(self.session, &self.subject.service, range).await)?;
         Ok(counts.map(|counts| Counted { history: self, counts }))
     }
 }
@@ -135,7 +138,7 @@ impl Counted<'_> {
         };
         let wanted = scopes.as_ref().map(|scope| history.wanted(scope));
         let counts = Sides { before: &self.counts, after: &self.counts };
-        let traffic = history.session.traffic_of_sides(counts, wanted.as_ref(), Sides { before, after }).await;
+        let traffic = traffic_of_sides(history.session, counts, wanted.as_ref(), Sides { before, after }).await;
         unless_refused("counts of requests", traffic)
     }
 
@@ -163,7 +166,7 @@ impl Counted<'_> {
         let circumstances =
             Circumstances { explained, warm_up: self.history.warm_up, age_ms, ..Circumstances::default() };
         let counts = Sides { before: &self.counts, after: &self.counts };
-        let change = self.history.session.judge_traffic(counts, traffic, circumstances).await?;
+        let change = judge_traffic(self.history.session, counts, traffic, circumstances).await?;
         let service = self.traffic_of_service(scopes, traffic).await?;
         Ok(changes_of(traffic).within_service(change, service.as_ref().map(changes_of)))
     }
@@ -202,7 +205,7 @@ impl Counted<'_> {
         if found.evidence == Evidence::AllFunctions {
             return Ok(requests::is_only_load(found, changes_of(traffic)));
         }
-        let endpoint = self.history.session.endpoint_behind(traffic, ChangedFunction::of_finding(found)).await;
+        let endpoint = endpoint_behind(self.history.session, traffic, ChangedFunction::of_finding(found)).await;
         Ok(unless_refused("endpoints of a finding", endpoint)?.is_some())
     }
 
@@ -241,7 +244,7 @@ impl Counted<'_> {
         }
         let Some(recent) = self.traffic(&scopes).await? else { return Ok(Recheck::Unknown) };
         let StoredHistory { session, warm_up, .. } = self.history;
-        let before = session.warm_baseline(&self.counts, &recent.before, *warm_up).await?;
+        let before = warm_baseline(session, &self.counts, &recent.before, *warm_up).await?;
         let changes = Changes { traffic: Sides { before: &before, after: &recent.after.traffic } };
         Ok(requests::recheck(known, &scopes.after, changes))
     }

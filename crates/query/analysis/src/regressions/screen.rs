@@ -12,17 +12,17 @@ use flamestore_flamegraph::quantity::near_range;
 use flamestore_model::kubernetes::WORKLOAD_LABEL;
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, Kind, Matcher, Selector, SeriesPoints, TreeQuery};
+use flamestore_plan::Session;
 use flamestore_report::regressions::Regression;
 use flamestore_verdict::regressions::relevance;
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
-use super::history::{ProgramPoints, StoredHistory};
+use super::history::{ProgramPoints, StoredHistory, history_with, read_history};
 use super::rebuilds::Described;
 use super::{RegressionRequest, Subject};
 use crate::quantities::without_end;
 use crate::select::CheckedSelect;
-use crate::session::Session;
 
 /// The series of this time decide which labels name the versions and instances of a subject.
 pub const RECENT_MS: i64 = 3_600_000;
@@ -100,120 +100,115 @@ pub struct RecheckRequest {
     pub until_ms: i64,
 }
 
-impl Session {
-    /// If the timelines cannot be read together, each is read alone, so that a large or damaged service does not affect the
-    /// others.
-    pub(crate) async fn screen(
-        &self,
-        ScreenRequest { subjects, until_ms }: ScreenRequest,
-    ) -> Result<Vec<ScreenOutcome>, Fault> {
-        let from_ms = subjects.iter().map(|(_, state)| state.screen.next_from_ms(until_ms)).min().unwrap_or(until_ms);
-        let loaded = self.points_of(&subjects, from_ms, until_ms).await.ok().filter(|_| !self.has_missed_data());
-        let mut outcomes = Vec::new();
-        let deadline = Instant::now() + MAX_SCREEN_TIME;
-        for (subject, state) in subjects {
-            let selector = subject.selector();
-            let is_of_program = |series: &&SeriesPoints| {
-                selector.matches(&series.labels) && subject.may_have_workload(series.labels.get(WORKLOAD_LABEL))
-            };
-            let of_service = loaded.as_ref().map(|all| all.get(&subject.service).into_iter().flatten());
-            let points =
-                of_service.map(|all| ProgramPoints { from_ms, until_ms, series: all.filter(is_of_program).collect() });
-            let session = self.fork();
-            outcomes.push(match session.advance(&subject, state, points, until_ms).await {
-                Ok(_) if session.has_missed_data() => ScreenOutcome::Partial,
-                Ok(outcome) => outcome,
-                Err(fault) => ScreenOutcome::Failed(fault.to_string()),
-            });
-            if Instant::now() >= deadline {
-                break;
-            }
-        }
-        Ok(outcomes)
-    }
-
-    /// Returns the points by service. Services share the pages of blocks, which a query for each would decode again.
-    async fn points_of(
-        &self,
-        subjects: &[(Subject, ScreenState)],
-        from_ms: i64,
-        until_ms: i64,
-    ) -> Result<BTreeMap<String, Vec<SeriesPoints>>, Fault> {
-        let mut by_service: BTreeMap<String, Vec<SeriesPoints>> = BTreeMap::new();
-        let Some((first, _)) = subjects.first() else { return Ok(by_service) };
-        let services = subjects.iter().map(|(subject, _)| subject.service.as_str());
-        let selector = Selector::default().and(Matcher::any_of(SERVICE_NAME, services)?);
-        let range = self.limits.readable(from_ms, until_ms).map(|range| near_range(without_end(range)));
-        let query = CheckedSelect::new(first.profile_type.clone(), selector).within(range);
-        for series in
-            self.read(Query::Points(TreeQuery { timed: true, uncached: true, ..query })).await?.points()?.value
-        {
-            by_service.entry(series.labels.get(SERVICE_NAME).unwrap_or_default().to_owned()).or_default().push(series);
-        }
-        Ok(by_service)
-    }
-
-    async fn advance(
-        &self,
-        subject: &Subject,
-        mut state: ScreenState,
-        points: Option<ProgramPoints<'_>>,
-        until_ms: i64,
-    ) -> Result<ScreenOutcome, Fault> {
-        let known_label = state.version_label.as_deref();
-        let history = match points {
-            Some(points) => self.history_with(subject, points, known_label),
-            None => self.recent_history(subject, known_label, until_ms).await?,
+/// If the timelines cannot be read together, each is read alone, so that a large or damaged service does not affect the
+/// others.
+pub(crate) async fn answer_screen(
+    session: &Session,
+    ScreenRequest { subjects, until_ms }: ScreenRequest,
+) -> Result<Vec<ScreenOutcome>, Fault> {
+    let from_ms = subjects.iter().map(|(_, state)| state.screen.next_from_ms(until_ms)).min().unwrap_or(until_ms);
+    let loaded = points_of(session, &subjects, from_ms, until_ms).await.ok().filter(|_| !session.has_missed_data());
+    let mut outcomes = Vec::new();
+    let deadline = Instant::now() + MAX_SCREEN_TIME;
+    for (subject, state) in subjects {
+        let selector = subject.selector();
+        let is_of_program = |series: &&SeriesPoints| {
+            selector.matches(&series.labels) && subject.may_have_workload(series.labels.get(WORKLOAD_LABEL))
         };
-        let is_suspect = state.screen.advance(&history, history.measure(), until_ms).await?;
-        state.version_label = history.version_label;
-        Ok(ScreenOutcome::Advanced { state: Box::new(state), is_suspect })
-    }
-
-    async fn recent_history(
-        &self,
-        subject: &Subject,
-        known_label: Option<&str>,
-        until_ms: i64,
-    ) -> Result<StoredHistory<'_>, Fault> {
-        self.history(subject, &RegressionRequest::everything(until_ms - RECENT_MS, until_ms), 0, known_label).await
-    }
-
-    pub(crate) async fn analyse(&self, request: AnalyseRequest) -> Result<Vec<Candidate>, Fault> {
-        let AnalyseRequest { subject, selector, from_ms, until_ms, .. } = request;
-        let history =
-            self.history(&subject, &RegressionRequest { selector, from_ms, until_ms }, BASELINE_MS, None).await?;
-        let rebuilds = history.rebuilds(from_ms, until_ms).await?;
-        let Described { mut found, notices_error, .. } =
-            history.regressions(rebuilds.as_ref(), from_ms, until_ms).await?;
-        // A failed analysis is repeated. That must not delay a finding.
-        if let Some(fault) = notices_error.filter(|fault| found.is_empty() && fault.kind != Kind::Invalid) {
-            return Err(fault);
+        let of_service = loaded.as_ref().map(|all| all.get(&subject.service).into_iter().flatten());
+        let points =
+            of_service.map(|all| ProgramPoints { from_ms, until_ms, series: all.filter(is_of_program).collect() });
+        let session = session.fork();
+        outcomes.push(match advance(&session, &subject, state, points, until_ms).await {
+            Ok(_) if session.has_missed_data() => ScreenOutcome::Partial,
+            Ok(outcome) => outcome,
+            Err(fault) => ScreenOutcome::Failed(fault.to_string()),
+        });
+        if Instant::now() >= deadline {
+            break;
         }
-        // A notice must not hide an open regression of its function.
-        found.sort_by_key(|(detected, one)| (one.is_notice || one.ended_ms.is_some(), Reverse(detected.since_ms)));
-        let all = Vec::from_iter(found.iter().map(|(detected, _)| detected.clone()));
-        let mut candidates: Vec<Candidate> = Vec::new();
-        for (detected, regression) in found {
-            let source =
-                rebuilds.as_ref().filter(|it| it.version_label == regression.version_label).unwrap_or(&history);
-            let repeats = |later: &Regression| later.id == regression.id && !later.has_other_file_than(&regression);
-            if !candidates.iter().any(|later| repeats(&later.regression)) {
-                let recheck = match detected.ended_ms {
-                    Some(_) => Recheck::Ended,
-                    None => source.recheck(&detected, until_ms).await?,
-                };
-                let is_far_below_limit = relevance::is_far_below_limit(&detected, &all, self.limits.min_regression);
-                candidates.push(Candidate { regression, detected, recheck, is_far_below_limit });
-            }
-        }
-        Ok(candidates)
     }
+    Ok(outcomes)
+}
 
-    pub(crate) async fn recheck(&self, request: RecheckRequest) -> Result<Recheck, Fault> {
-        let history = self.recent_history(&request.subject, request.version_label.as_deref(), request.until_ms).await?;
-        history.recheck(&request.detected, request.until_ms).await
+/// Returns the points by service. Services share the pages of blocks, which a query for each would decode again.
+async fn points_of(
+    session: &Session,
+    subjects: &[(Subject, ScreenState)],
+    from_ms: i64,
+    until_ms: i64,
+) -> Result<BTreeMap<String, Vec<SeriesPoints>>, Fault> {
+    let mut by_service: BTreeMap<String, Vec<SeriesPoints>> = BTreeMap::new();
+    let Some((first, _)) = subjects.first() else { return Ok(by_service) };
+    let services = subjects.iter().map(|(subject, _)| subject.service.as_str());
+    let selector = Selector::default().and(Matcher::any_of(SERVICE_NAME, services)?);
+    let range = session.limits.readable(from_ms, until_ms).map(|range| near_range(without_end(range)));
+    let query = CheckedSelect::new(first.profile_type.clone(), selector).within(range);
+    for series in session.read(Query::Points(TreeQuery { timed: true, uncached: true, ..query })).await?.points()?.value
+    {
+        by_service.entry(series.labels.get(SERVICE_NAME).unwrap_or_default().to_owned()).or_default().push(series);
     }
+    Ok(by_service)
+}
+
+async fn advance(
+    session: &Session,
+    subject: &Subject,
+    mut state: ScreenState,
+    points: Option<ProgramPoints<'_>>,
+    until_ms: i64,
+) -> Result<ScreenOutcome, Fault> {
+    let known_label = state.version_label.as_deref();
+    let history = match points {
+        Some(points) => history_with(session, subject, points, known_label),
+        None => recent_history(session, subject, known_label, until_ms).await?,
+    };
+    let is_suspect = state.screen.advance(&history, history.measure(), until_ms).await?;
+    state.version_label = history.version_label;
+    Ok(ScreenOutcome::Advanced { state: Box::new(state), is_suspect })
+}
+
+async fn recent_history<'a>(
+    session: &'a Session,
+    subject: &Subject,
+    known_label: Option<&str>,
+    until_ms: i64,
+) -> Result<StoredHistory<'a>, Fault> {
+    read_history(session, subject, &RegressionRequest::everything(until_ms - RECENT_MS, until_ms), 0, known_label).await
+}
+
+pub(crate) async fn analyse(session: &Session, request: AnalyseRequest) -> Result<Vec<Candidate>, Fault> {
+    let AnalyseRequest { subject, selector, from_ms, until_ms, .. } = request;
+    let history =
+        read_history(session, &subject, &RegressionRequest { selector, from_ms, until_ms }, BASELINE_MS, None).await?;
+    let rebuilds = history.rebuilds(from_ms, until_ms).await?;
+    let Described { mut found, notices_error, .. } = history.regressions(rebuilds.as_ref(), from_ms, until_ms).await?;
+    // A failed analysis is repeated. That must not delay a finding.
+    if let Some(fault) = notices_error.filter(|fault| found.is_empty() && fault.kind != Kind::Invalid) {
+        return Err(fault);
+    }
+    // A notice must not hide an open regression of its function.
+    found.sort_by_key(|(detected, one)| (one.is_notice || one.ended_ms.is_some(), Reverse(detected.since_ms)));
+    let all = Vec::from_iter(found.iter().map(|(detected, _)| detected.clone()));
+    let mut candidates: Vec<Candidate> = Vec::new();
+    for (detected, regression) in found {
+        let source = rebuilds.as_ref().filter(|it| it.version_label == regression.version_label).unwrap_or(&history);
+        let repeats = |later: &Regression| later.id == regression.id && !later.has_other_file_than(&regression);
+        if !candidates.iter().any(|later| repeats(&later.regression)) {
+            let recheck = match detected.ended_ms {
+                Some(_) => Recheck::Ended,
+                None => source.recheck(&detected, until_ms).await?,
+            };
+            let is_far_below_limit = relevance::is_far_below_limit(&detected, &all, session.limits.min_regression);
+            candidates.push(Candidate { regression, detected, recheck, is_far_below_limit });
+        }
+    }
+    Ok(candidates)
+}
+
+pub(crate) async fn answer_recheck(session: &Session, request: RecheckRequest) -> Result<Recheck, Fault> {
+    let history = recent_history(session, &request.subject, request.version_label.as_deref(), request.until_ms).await?;
+    history.recheck(&request.detected, request.until_ms).await
 }
 
 impl StoredHistory<'_> {

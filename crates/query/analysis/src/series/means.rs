@@ -5,14 +5,13 @@ use flamestore_flamegraph::quantity::{Quantities, QuantityKind, QuantityOptions,
 use flamestore_flamegraph::series::{Aggregation, Exemplar, Grid, Series, SeriesOptions, SeriesPoint};
 use flamestore_model::time::{HOUR_MS, MINUTE_MS};
 use flamestore_model::{Fault, TimeRange};
+use flamestore_plan::{RatePoints, Session, ValueRules};
 use flamestore_tasks::blocking;
 
 use super::{SeriesRequest, step_ms};
 use crate::known_time::DataTimes;
 use crate::quantities::quantity_query;
 use crate::select::CheckedSelect;
-use crate::session::Session;
-use crate::values::{RatePoints, ValueRules};
 
 /// From this length of a range, the steps of a rate are moved so that summaries can answer them.
 const MIN_ALIGNED_RANGE_MS: i64 = 3 * HOUR_MS;
@@ -21,70 +20,68 @@ const EVEN_STEP_MS: i64 = 5 * MINUTE_MS;
 /// The lengths of the rows of summaries, the cheapest first.
 const ROWS_MS: [i64; 3] = [HOUR_MS, 5 * MINUTE_MS, MINUTE_MS];
 
-impl Session {
-    /// Whether the points of a request weight the profiles by time, instead of adding them up.
-    pub(crate) fn has_means(&self, request: &SeriesRequest) -> bool {
-        let step_ms = step_ms(request.step_seconds).ok().flatten();
-        step_ms.is_some_and(|step_ms| is_weighted(self.limits.values, &request.wanted, step_ms, &request.options))
-    }
+/// Whether the points of a request weight the profiles by time, instead of adding them up.
+pub(crate) fn needs_means(session: &Session, request: &SeriesRequest) -> bool {
+    let step_ms = step_ms(request.step_seconds).ok().flatten();
+    step_ms.is_some_and(|step_ms| is_weighted(session.limits.values, &request.wanted, step_ms, &request.options))
+}
 
-    /// Returns `None` if the client gets sums.
-    pub(super) fn means_query(
-        &self,
-        wanted: &CheckedSelect,
-        asked: Grid,
-        options: &SeriesOptions,
-        max_steps: i64,
-    ) -> Option<QuantityQuery> {
-        let values = self.limits.values;
-        if !is_weighted(values, wanted, asked.step_ms, options) {
+/// Returns `None` if the client gets sums.
+pub(super) fn means_query(
+    session: &Session,
+    wanted: &CheckedSelect,
+    asked: Grid,
+    options: &SeriesOptions,
+    max_steps: i64,
+) -> Option<QuantityQuery> {
+    let values = session.limits.values;
+    if !is_weighted(values, wanted, asked.step_ms, options) {
+        return None;
+    }
+    // The mean of a longer step has the same height, but its amount has not.
+    let mut grid = with_at_most(asked, max_steps);
+    if !wanted.profile_type.is_gauge() {
+        grid = for_summaries(grid);
+        if values.rate_points == RatePoints::Amounts && grid != asked {
             return None;
         }
-        // The mean of a longer step has the same height, but its amount has not.
-        let mut grid = with_at_most(asked, max_steps);
-        if !wanted.profile_type.is_gauge() {
-            grid = for_summaries(grid);
-            if values.rate_points == RatePoints::Amounts && grid != asked {
-                return None;
-            }
-        }
-        let readable = self.limits.moved_back(TimeRange::from_millis(grid.start_ms, grid.end_ms), 0);
-        Some(query(wanted, grid, readable, options))
     }
+    let readable = session.limits.moved_back(TimeRange::from_millis(grid.start_ms, grid.end_ms), 0);
+    Some(query(wanted, grid, readable, options))
+}
 
-    /// `asked` is the grid of the client.
-    pub(super) async fn finish_means(
-        &self,
-        query: &QuantityQuery,
-        asked: Grid,
-        answer: Answer<QueryResult>,
-    ) -> Result<Vec<Series>, Fault> {
-        let sum = answer.quantities()?.value;
-        let values = self.limits.values;
-        let now_ms = self.limits.now_ms;
-        let options = query.steps.options.clone();
-        // The series of a function is subtracted from that of the total, so it must keep the points that the total has.
-        let is_of_function = !query.points.stacks.frames.patterns().leaves.is_empty();
-        blocking(move || {
-            let mut found = sum.finish();
-            let form = PointForm {
-                step_ms: options.step_ms.unwrap_or(asked.step_ms),
-                end_ms: asked.end_ms,
-                has_amounts: found.kind == QuantityKind::Rate && values.rate_points == RatePoints::Amounts,
-                factor: if values.divides_by_step { asked.step_ms as f64 / 1e3 } else { 1.0 },
-                group_by: options.group_by,
-            };
-            if let Some(data) = DataTimes::of(&found)
-                && !is_of_function
-                && !form.has_amounts
-            {
-                found.drop_unfinished_points(form.step_ms, data.complete_until_ms(now_ms));
-                found.drop_false_spikes(form.step_ms, form.end_ms, now_ms);
-            }
-            form.all_series(found)
-        })
-        .await
-    }
+/// `asked` is the grid of the client.
+pub(super) async fn finish_means(
+    session: &Session,
+    query: &QuantityQuery,
+    asked: Grid,
+    answer: Answer<QueryResult>,
+) -> Result<Vec<Series>, Fault> {
+    let sum = answer.quantities()?.value;
+    let values = session.limits.values;
+    let now_ms = session.limits.now_ms;
+    let options = query.steps.options.clone();
+    // The series of a function is subtracted from that of the total, so it must keep the points that the total has.
+    let is_of_function = !query.points.stacks.frames.patterns().leaves.is_empty();
+    blocking(move || {
+        let mut found = sum.finish();
+        let form = PointForm {
+            step_ms: options.step_ms.unwrap_or(asked.step_ms),
+            end_ms: asked.end_ms,
+            has_amounts: found.kind == QuantityKind::Rate && values.rate_points == RatePoints::Amounts,
+            factor: if values.divides_by_step { asked.step_ms as f64 / 1e3 } else { 1.0 },
+            group_by: options.group_by,
+        };
+        if let Some(data) = DataTimes::of(&found)
+            && !is_of_function
+            && !form.has_amounts
+        {
+            found.drop_unfinished_points(form.step_ms, data.complete_until_ms(now_ms));
+            found.drop_false_spikes(form.step_ms, form.end_ms, now_ms);
+        }
+        form.all_series(found)
+    })
+    .await
 }
 
 fn is_weighted(values: ValueRules, wanted: &CheckedSelect, step_ms: i64, options: &SeriesOptions) -> bool {

@@ -4,28 +4,24 @@ use std::collections::BTreeMap;
 
 use flamestore_model::labels::names::{PROFILE_TYPE, SERVICE_NAME};
 use flamestore_model::{Fault, LabelQuery, Labels, LabelsWanted, ProfileType, Select};
-
-use crate::profilers::shares::{Places, place_labels};
-use crate::session::Session;
+use flamestore_plan::{Places, Session, place_labels};
 
 /// The types and places of each service.
 #[derive(Default)]
 pub(super) struct Pods(BTreeMap<String, Vec<Labels>>);
 
-impl Session {
-    pub(super) async fn pods(&self, select: Select) -> Result<Pods, Fault> {
-        let mut pods = Pods::default();
-        // Summaries have no pods.
-        if select.range.from_nanos / 1_000_000 < self.limits.profiles_from_ms() {
-            return Ok(pods);
-        }
-        let names = [SERVICE_NAME, PROFILE_TYPE].into_iter().chain(place_labels()).map(str::to_owned).collect();
-        for set in self.labels(LabelQuery { select, wanted: LabelsWanted::Of(names) }).await? {
-            let labels = Labels::from_pairs(set.iter().map(|label| (&*label.name, &*label.value)));
-            pods.0.entry(labels.service().to_owned()).or_default().push(labels);
-        }
-        Ok(pods)
+pub(super) async fn read_pods(session: &Session, select: Select) -> Result<Pods, Fault> {
+    let mut pods = Pods::default();
+    // Summaries have no pods.
+    if select.range.from_nanos / 1_000_000 < session.limits.profiles_from_ms() {
+        return Ok(pods);
     }
+    let names = [SERVICE_NAME, PROFILE_TYPE].into_iter().chain(place_labels()).map(str::to_owned).collect();
+    for set in session.labels(LabelQuery { select, wanted: LabelsWanted::Of(names) }).await? {
+        let labels = Labels::from_pairs(set.iter().map(|label| (&*label.name, &*label.value)));
+        pods.0.entry(labels.service().to_owned()).or_default().push(labels);
+    }
+    Ok(pods)
 }
 
 impl Pods {

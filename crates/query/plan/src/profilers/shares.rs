@@ -16,19 +16,19 @@ const MAX_GAPS: usize = 64;
 const MAX_LISTED_PLACES: usize = 200;
 
 /// The labels that tell the place of a process.
-pub(crate) fn place_labels() -> impl Iterator<Item = &'static str> {
+pub fn place_labels() -> impl Iterator<Item = &'static str> {
     POD_LABELS.into_iter().chain(HOST_LABELS).chain(NAMESPACE_LABELS)
 }
 
 /// The time and the places in which one profiler of a service ran.
-pub(crate) struct Activity {
-    pub(crate) time: CoveredTime,
+pub struct Activity {
+    pub time: CoveredTime,
     /// `None` if the labels do not tell.
-    pub(crate) places: Option<Places>,
+    pub places: Option<Places>,
 }
 
 /// Pods or hosts.
-pub(crate) struct Places {
+pub struct Places {
     label: &'static str,
     namespace_label: Option<&'static str>,
     /// By name, and then by namespace. A place without a time has that of its profiler.
@@ -42,21 +42,21 @@ struct Place<'a> {
 }
 
 /// The profiles of a profiler that count beside better ones.
-pub(crate) struct Shares {
-    pub(crate) list: Vec<Share>,
+pub struct Shares {
+    pub list: Vec<Share>,
     /// It ran alone in more gaps than are read.
     pub(crate) lacks_gaps: bool,
 }
 
-pub(crate) struct Share {
+pub struct Share {
     /// Empty for all.
-    pub(crate) places: Vec<Matcher>,
-    pub(crate) range: TimeRange,
+    pub places: Vec<Matcher>,
+    pub range: TimeRange,
 }
 
 impl Places {
     /// Takes the best label that all series of a profiler have.
-    pub(crate) fn of(series: &[(&Labels, Option<&CoveredTime>)]) -> Option<Places> {
+    pub fn of(series: &[(&Labels, Option<&CoveredTime>)]) -> Option<Places> {
         let is_in_all = |name: &&str| series.iter().all(|(labels, _)| labels.get(name).is_some());
         let label = POD_LABELS.into_iter().chain(HOST_LABELS).find(is_in_all)?;
         let namespace_label = NAMESPACE_LABELS.into_iter().find(is_in_all);
@@ -127,7 +127,7 @@ impl Activity {
     }
 
     /// Returns `None` if all its profiles count.
-    pub(crate) fn shares_beside(&self, better: &[&Activity]) -> Result<Option<Shares>, Fault> {
+    pub fn shares_beside(&self, better: &[&Activity]) -> Result<Option<Shares>, Fault> {
         let taken = CoveredTime::union(better.iter().map(|other| &other.time));
         if !runs_beside(&self.time, &taken) {
             return Ok(None);
@@ -187,7 +187,7 @@ impl Activity {
 }
 
 /// Whether a profiler would count work again that the time `taken` has.
-pub(crate) fn runs_beside(own: &CoveredTime, taken: &CoveredTime) -> bool {
+pub fn runs_beside(own: &CoveredTime, taken: &CoveredTime) -> bool {
     let overlap = own.seconds() + taken.seconds() - CoveredTime::union([own, taken]).seconds();
     overlap > SAME_TIME_SECONDS.min(own.seconds() / 2.0)
 }

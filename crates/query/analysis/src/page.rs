@@ -9,14 +9,11 @@ use flamestore_flamegraph::summary::{CodeTable, SectionScope, SummaryFile};
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::time::MINUTE_NANOS;
 use flamestore_model::{Matcher, ProfileType, Selector, TimeRange};
+use flamestore_plan::{LONG_RANGE_NANOS, Session, TenantLimits, is_day};
 use futures::future::{Either, join_all, select};
 
-use super::LONG_RANGE_NANOS;
-use super::plan::is_day;
-use crate::limits::TenantLimits;
 use crate::quantities::quantity_query;
 use crate::select::CheckedSelect;
-use crate::session::Session;
 
 /// Maximum numbers of summaries that are opened. The panels open the others.
 const MAX_DAYS: usize = 32;
@@ -30,51 +27,42 @@ pub(crate) struct Page {
     pub(crate) range: TimeRange,
 }
 
-impl Session {
-    /// Does the work of a request, which does not wait for the files of the other panels.
-    pub(crate) async fn while_opening<T>(&self, page: Page, work: impl Future<Output = T> + Unpin) -> T {
-        match select(work, Box::pin(self.open_page(page))).await {
-            Either::Left((done, _)) => done,
-            Either::Right(((), work)) => work.await,
-        }
+/// Does the work of a request, which does not wait for the files of the other panels.
+pub(crate) async fn while_opening<T>(session: &Session, page: Page, work: impl Future<Output = T> + Unpin) -> T {
+    match select(work, Box::pin(open_page(session, page))).await {
+        Either::Left((done, _)) => done,
+        Either::Right(((), work)) => work.await,
     }
+}
 
-    /// The reads of the panels report what fails or is missing.
-    async fn open_page(&self, page: Page) {
-        let [tenant] = &self.limits.tenants[..] else { return };
-        if page.range.nanos() < LONG_RANGE_NANOS {
-            return;
-        }
-        // That includes the hour by which the list of deploys looks back.
-        let around = reach_range(page.range);
-        let Ok(found) = self.reader.summaries(&tenant.id, SummarySearch::within(around)).await else { return };
-        // Other tenants have few profiles, and read few blocks.
-        if !found.value.is_empty() {
-            futures::join!(open_summaries(&found.value, page.range), self.open_ends(tenant, &page));
-            self.note_opened(&found.value);
-        }
+/// The reads of the panels report what fails or is missing.
+async fn open_page(session: &Session, page: Page) {
+    let [tenant] = &session.limits.tenants[..] else { return };
+    if page.range.nanos() < LONG_RANGE_NANOS {
+        return;
     }
+    // That includes the hour by which the list of deploys looks back.
+    let around = reach_range(page.range);
+    let Ok(found) = session.reader.summaries(&tenant.id, SummarySearch::within(around)).await else { return };
+    // Other tenants have few profiles, and read few blocks.
+    if !found.value.is_empty() {
+        futures::join!(open_summaries(&found.value, page.range), open_ends(session, tenant, &page));
+        session.note_opened(&found.value);
+    }
+}
 
-    /// Counts what was read of some summaries, which no plan will count.
-    pub(super) fn note_opened<'a>(&self, summaries: impl IntoIterator<Item = &'a FoundSummary>) {
-        for files in summaries.into_iter().filter_map(|summary| summary.files.as_ref()) {
-            self.note_reads_ahead(files.reads());
+async fn open_ends(session: &Session, tenant: &TenantLimits, page: &Page) {
+    let of_service = Selector { matchers: vec![Matcher::equal(SERVICE_NAME, &page.service)] };
+    let wanted = CheckedSelect::new(page.profile_type.clone(), of_service);
+    let read_at = async |nanos: i64| {
+        let minute = TimeRange { from_nanos: nanos, to_nanos: nanos.saturating_add(MINUTE_NANOS) };
+        let query = Query::Quantities(quantity_query(&wanted, minute, Some(minute), QuantityOptions::default()));
+        if let Ok(answer) = session.read_rest(tenant, &query).await {
+            session.note_reads_ahead(answer.reads);
         }
-    }
-
-    async fn open_ends(&self, tenant: &TenantLimits, page: &Page) {
-        let of_service = Selector { matchers: vec![Matcher::equal(SERVICE_NAME, &page.service)] };
-        let wanted = CheckedSelect::new(page.profile_type.clone(), of_service);
-        let read_at = async |nanos: i64| {
-            let minute = TimeRange { from_nanos: nanos, to_nanos: nanos.saturating_add(MINUTE_NANOS) };
-            let query = Query::Quantities(quantity_query(&wanted, minute, Some(minute), QuantityOptions::default()));
-            if let Ok(answer) = self.read_rest(tenant, &query).await {
-                self.note_reads_ahead(answer.reads);
-            }
-        };
-        let end_nanos = page.range.to_nanos.min(self.limits.now_ms.saturating_mul(1_000_000));
-        futures::join!(Box::pin(read_at(page.range.from_nanos)), Box::pin(read_at(end_nanos - MINUTE_NANOS)));
-    }
+    };
+    let end_nanos = page.range.to_nanos.min(session.limits.now_ms.saturating_mul(1_000_000));
+    futures::join!(Box::pin(read_at(page.range.from_nanos)), Box::pin(read_at(end_nanos - MINUTE_NANOS)));
 }
 
 async fn open_summaries(found: &[FoundSummary], range: TimeRange) {

@@ -6,7 +6,7 @@ use flamestore_model::{Fault, TimeRange};
 use foldhash::{HashMap, HashSet};
 
 /// The request has failed, or it needs a new plan. [`execute`](super::execute::execute) handles both.
-pub(crate) struct Interrupt(pub(super) Reason);
+pub struct Interrupt(pub(super) Reason);
 
 pub(super) enum Reason {
     Failed(Fault),
@@ -53,14 +53,14 @@ impl Interrupt {
     }
 
     /// The rows of the summary of a window could not be fetched.
-    pub(crate) fn not_fetched(window: TimeRange, fault: &Fault) -> Self {
+    pub fn not_fetched(window: TimeRange, fault: &Fault) -> Self {
         let mut skipped = Skipped::default();
         skipped.add_unreadable(window, fault);
         Self::skipping(skipped)
     }
 
     /// They could not be added: they are damaged, or the request exceeds its limits.
-    pub(crate) fn not_added(window: TimeRange, fault: Fault) -> Self {
+    pub fn not_added(window: TimeRange, fault: Fault) -> Self {
         if fault.is_data_loss() { Self::not_fetched(window, &fault) } else { fault.into() }
     }
 

@@ -16,8 +16,7 @@ use futures::{FutureExt, StreamExt, TryStreamExt};
 use super::narrowed;
 use super::plan::Plan;
 use crate::limits::TenantLimits;
-use crate::quantities::finished;
-use crate::session::{MAX_MERGES, Session};
+use crate::session::{MAX_MERGES, Session, finished};
 
 /// The work that may cross a border, as a part of an average point. Steady work has at most half of that.
 const MAX_CROSSING_SHARE: f64 = 0.02;

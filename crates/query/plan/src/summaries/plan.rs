@@ -32,25 +32,25 @@ const LABEL_SET_BYTES: usize = 128;
 
 /// The question to summaries.
 #[derive(Clone)]
-pub(crate) struct Needs {
-    pub(crate) select: Select,
+pub struct Needs {
+    pub select: Select,
     /// The labels whose values the answer has.
-    pub(crate) labels: Vec<String>,
-    pub(crate) content: Content,
+    pub labels: Vec<String>,
+    pub content: Content,
     /// The answer has the annotations of profiles, which summaries lack.
-    pub(crate) annotations: bool,
+    pub annotations: bool,
     /// Summaries are used only where no samples remain.
-    pub(crate) prefers_samples: bool,
+    pub prefers_samples: bool,
     /// Summaries are used only where samples remain, because the request goes on to read those.
-    pub(crate) needs_profiles: bool,
+    pub needs_profiles: bool,
     /// The hours of a day take its place if it misses any service.
-    pub(crate) prefers_hours: bool,
+    pub prefers_hours: bool,
     /// The steps into which the hours of days must be cut.
-    pub(crate) cuts: Option<StepEnds>,
+    pub cuts: Option<StepEnds>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Content {
+pub enum Content {
     LabelNames,
     LabelValues,
     /// Only the plain sums of whole sections.
@@ -61,7 +61,7 @@ pub(crate) enum Content {
 }
 
 impl Needs {
-    pub(crate) fn of(content: Content) -> Self {
+    pub fn of(content: Content) -> Self {
         let select = Select::everything(TimeRange::EMPTY);
         Needs {
             select,
@@ -96,37 +96,37 @@ impl Needs {
         self.select.selector.service().is_some()
     }
 
-    pub(crate) fn is_code_of_cpu_time(&self) -> bool {
+    pub fn is_code_of_cpu_time(&self) -> bool {
         matches!(self.content, Content::Code(_)) && self.select.profile_type.as_ref().is_some_and(is_cpu_time)
     }
 }
 
 /// The part of a summary that answers a part of the range.
-pub(crate) struct Piece {
+pub struct Piece {
     /// The id of the summary.
-    pub(crate) id: u128,
-    pub(crate) window: TimeRange,
-    pub(crate) range: TimeRange,
+    pub id: u128,
+    pub window: TimeRange,
+    pub range: TimeRange,
     /// No samples can take its place.
-    pub(crate) is_final: bool,
-    pub(crate) has_file_names: bool,
-    pub(crate) files: Arc<dyn SummaryFiles>,
+    pub is_final: bool,
+    pub has_file_names: bool,
+    pub files: Arc<dyn SummaryFiles>,
     /// They have the same scope, and are in their stored order.
-    pub(crate) sections: Vec<ChosenSection>,
+    pub sections: Vec<ChosenSection>,
 }
 
-pub(crate) struct ChosenSection {
-    pub(crate) section: Section,
+pub struct ChosenSection {
+    pub section: Section,
     /// Its values of [`Needs::labels`].
-    pub(crate) labels: LabelList,
-    pub(crate) marks: Marks,
+    pub labels: LabelList,
+    pub marks: Marks,
 }
 
-pub(crate) struct Plan {
+pub struct Plan {
     pub(super) needs: Needs,
-    pub(crate) pieces: Vec<Arc<Piece>>,
+    pub pieces: Vec<Arc<Piece>>,
     /// The answer of the summaries to a query for labels.
-    pub(crate) label_sets: HashSet<LabelSet>,
+    pub(super) label_sets: HashSet<LabelSet>,
     /// The ranges to read from samples: for all services under `None`, and in addition for single ones.
     pub(super) rest: BTreeMap<Option<String>, Vec<TimeRange>>,
     /// Excludes the [services that are read whole](super::whole) from the rest of all services.
@@ -140,7 +140,7 @@ pub(crate) struct Plan {
 }
 
 impl Plan {
-    pub(crate) fn rest(&self) -> impl Iterator<Item = (Option<&str>, TimeRange)> {
+    pub fn rest(&self) -> impl Iterator<Item = (Option<&str>, TimeRange)> {
         self.rest.iter().flat_map(|(service, ranges)| ranges.iter().map(|range| (service.as_deref(), *range)))
     }
 
@@ -152,7 +152,7 @@ impl Plan {
     }
 
     /// Tells what was read so far, and whether a process was missing.
-    pub(crate) fn answer(&self) -> Answer<()> {
+    pub fn answer(&self) -> Answer<()> {
         let mut answer = self.listing.clone();
         self.opened.iter().for_each(|files| answer.reads += files.reads());
         answer
@@ -184,12 +184,12 @@ impl Plan {
     }
 }
 
-pub(crate) fn is_day(summary: &FoundSummary) -> bool {
+pub fn is_day(summary: &FoundSummary) -> bool {
     summary.window.nanos() > HOUR_NANOS
 }
 
 /// The time before which profiles may be deleted.
-pub(crate) fn profiles_from(summary: &FoundSummary, tenant: &TenantLimits) -> i64 {
+pub fn profiles_from(summary: &FoundSummary, tenant: &TenantLimits) -> i64 {
     tenant.kept_from_nanos.max(summary.evicted_until_nanos.map_or(i64::MIN, |nanos| nanos.saturating_add(1)))
 }
 
@@ -213,7 +213,7 @@ pub(super) fn joined(mut ranges: Vec<TimeRange>) -> Vec<TimeRange> {
 }
 
 /// Returns the part of an overlap with the range that a summary answers exactly.
-pub(crate) type PartOf<'a> = dyn Fn(&FoundSummary, TimeRange) -> Option<TimeRange> + Sync + 'a;
+pub type PartOf<'a> = dyn Fn(&FoundSummary, TimeRange) -> Option<TimeRange> + Sync + 'a;
 
 /// A summary with its part of the range.
 pub(super) struct Choice {
@@ -224,7 +224,7 @@ pub(super) struct Choice {
 }
 
 /// Makes the plans of one request. They leave out the summaries that it has found to be of no use.
-pub(crate) struct Planner<'a> {
+pub struct Planner<'a> {
     session: &'a Session,
     skipped: Skipped,
 }
@@ -239,7 +239,7 @@ impl<'a> Planner<'a> {
     }
 
     /// Returns `None` if no summary has a part of the answer.
-    pub(crate) async fn plan(
+    pub async fn plan(
         &mut self,
         tenant: &TenantLimits,
         needs: &Needs,

@@ -28,12 +28,12 @@ pub(crate) enum RealLabel {
 }
 
 /// A condition that holds without a label, such as the "all" of a dashboard, stays one on a label.
-pub(crate) fn is_pseudo_label(matcher: &Matcher) -> bool {
+pub fn is_pseudo_label(matcher: &Matcher) -> bool {
     (IDS.contains(&&*matcher.name) || matcher.name == TYPE_IN_QUERY) && !matcher.matches_value("")
 }
 
 impl Session {
-    pub(crate) async fn resolve_pseudo_labels(&self, tenant: &TenantLimits, select: &mut Select) -> Result<(), Fault> {
+    pub async fn resolve_pseudo_labels(&self, tenant: &TenantLimits, select: &mut Select) -> Result<(), Fault> {
         let conditions: Vec<Matcher> = select.selector.matchers.extract_if(.., |it| is_pseudo_label(it)).collect();
         let mut labels = Vec::new();
         for matcher in conditions {

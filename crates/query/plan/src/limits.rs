@@ -11,7 +11,7 @@ use flamestore_report::regressions::{BYTES, CORES};
 use flamestore_tasks::Priority;
 use serde::{Deserialize, Serialize};
 
-use crate::values::ValueRules;
+use crate::value_rules::ValueRules;
 
 /// Default range of profile type queries, in milliseconds.
 const DEFAULT_TYPES_RANGE_MS: i64 = 3_600_000;
@@ -28,44 +28,44 @@ pub struct QueryLimits {
     /// It travels beside the request, because a querier needs it before it decodes that.
     #[serde(skip)]
     pub priority: Priority,
-    pub(crate) tenants: Vec<TenantLimits>,
+    pub tenants: Vec<TenantLimits>,
     max_length_ms: i64,
     max_lookback_ms: i64,
     default_nodes: u64,
     max_nodes: u64,
     /// Whether the limits of nodes also apply to a pprof and to collapsed stacks.
-    pub(crate) limits_files: bool,
+    pub limits_files: bool,
     #[serde(default)]
-    pub(crate) aligns_series: bool,
+    pub aligns_series: bool,
     /// A query-frontend of 0.7 sends none, and expects sums.
     #[serde(default)]
     pub values: ValueRules,
     /// A request in the background goes on after a loss. With this, its report still has the loss.
     #[serde(default)]
-    pub(crate) reports_losses: bool,
+    pub reports_losses: bool,
     pub version_labels: Vec<String>,
     /// The labels of each group that tells deployments apart.
     #[serde(default)]
-    pub(crate) deployment_labels: Vec<Vec<String>>,
+    pub deployment_labels: Vec<Vec<String>>,
     #[serde(default)]
-    pub(crate) alert_labels: Vec<String>,
+    pub alert_labels: Vec<String>,
     /// A fraction. A query-frontend of 0.7 sends none, and alerts for causes of any size.
     #[serde(default)]
-    pub(crate) min_regression: f64,
-    pub(crate) own_code: Vec<String>,
-    pub(crate) source_hosts: SourceHosts,
+    pub min_regression: f64,
+    pub own_code: Vec<String>,
+    pub source_hosts: SourceHosts,
     /// By the unit of a cost.
-    pub(crate) prices: BTreeMap<String, Price>,
+    pub prices: BTreeMap<String, Price>,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) struct TenantLimits {
-    pub(crate) id: TenantId,
-    pub(crate) kept_from_nanos: i64,
+pub struct TenantLimits {
+    pub id: TenantId,
+    pub kept_from_nanos: i64,
     /// `None` if summaries do not outlast the profiles.
     #[serde(default)]
-    pub(crate) summaries_from_nanos: Option<i64>,
-    pub(crate) includes_stripped: bool,
+    pub summaries_from_nanos: Option<i64>,
+    pub includes_stripped: bool,
     pub(crate) fails_if_partial: bool,
     /// The times of which profiles were lately refused, by service.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -73,7 +73,7 @@ pub(crate) struct TenantLimits {
 }
 
 impl TenantLimits {
-    pub(crate) fn oldest_nanos(&self) -> i64 {
+    pub fn oldest_nanos(&self) -> i64 {
         self.summaries_from_nanos.unwrap_or(self.kept_from_nanos)
     }
 }
@@ -136,7 +136,7 @@ impl QueryLimits {
 
     /// Returns the part of a range that has profiles and that the maximum lookback allows. The maximum length applies to the
     /// range of a request, but not to its baseline.
-    pub(crate) fn readable(&self, from_ms: i64, until_ms: i64) -> Option<TimeRange> {
+    pub fn readable(&self, from_ms: i64, until_ms: i64) -> Option<TimeRange> {
         let from_ms = from_ms.max(self.profiles_from_ms());
         self.moved_back((from_ms < until_ms).then(|| TimeRange::from_millis(from_ms, until_ms))?, 0)
     }
@@ -191,7 +191,7 @@ impl QueryLimits {
 
     /// Returns the oldest time that queries can read. An offset extends the maximum lookback, but never beyond the
     /// retention, even if a block still has expired profiles.
-    pub(crate) fn oldest_ms(&self, offset_ms: i64) -> i64 {
+    pub fn oldest_ms(&self, offset_ms: i64) -> i64 {
         let lookback = Some(self.max_lookback_ms).filter(|ms| *ms > 0);
         let reach = lookback.map_or(i64::MIN, |ms| self.now_ms.saturating_sub(ms.saturating_add(offset_ms)));
         // Each tenant is read with its own retention, so the longest one applies here.
@@ -199,7 +199,7 @@ impl QueryLimits {
     }
 
     /// Returns the time before which at most summaries remain.
-    pub(crate) fn profiles_from_ms(&self) -> i64 {
+    pub fn profiles_from_ms(&self) -> i64 {
         self.tenants.iter().map(|tenant| tenant.kept_from_nanos).min().unwrap_or(i64::MIN) / 1_000_000
     }
 

@@ -7,39 +7,40 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::{slice, vec};
 
 use flamestore_contract::{
-    Answer, AnswerPart, AnswerSender, AnswerStream, MergeLimits, QuantityQuery, Query, QueryResult, Reader, combine,
-    produce, whole,
+    Answer, AnswerPart, AnswerSender, AnswerStream, FoundSummary, MergeLimits, QuantityQuery, Query, QueryResult,
+    Reader, combine, produce, whole,
 };
+use flamestore_flamegraph::quantity::Quantities;
 use flamestore_model::selector::visible_series;
 use flamestore_model::short_types::TypePart;
 use flamestore_model::{
-    Completeness, Fault, FaultId, Missing, QueryReport, Reads, Select, TenantId, TimeRange, TreeQuery,
+    Completeness, Fault, FaultId, LabelQuery, LabelSet, Missing, QueryReport, Reads, Select, TenantId, TimeRange,
+    TreeQuery,
 };
 use flamestore_tasks::{Priority, blocking};
 use futures::{StreamExt, TryStreamExt};
 
-use crate::caller::RemoteQuerier;
+use crate::expired::RemoteQuerier;
 use crate::limits::{QueryLimits, TenantLimits};
 use crate::profilers::{Contested, Decisions};
 use crate::pseudo_labels::RealLabels;
-use crate::request::{AnyRequest, AnyResponse};
 use selection_marks::SelectionMarks;
 
 /// Maximum number of tenants that one query reads concurrently.
 const MAX_FAN_OUT: usize = 16;
 /// The same limit for queries whose answers may each use the whole memory limit of a query.
-pub(crate) const MAX_MERGES: usize = 4;
+pub const MAX_MERGES: usize = 4;
 /// A range that ends at most this long ago ends now.
 const PRESENT_MS: i64 = 10_000;
 
 pub struct Session {
-    pub(crate) reader: Arc<dyn Reader>,
-    pub(crate) limits: Arc<QueryLimits>,
+    pub reader: Arc<dyn Reader>,
+    pub limits: Arc<QueryLimits>,
     /// The memory for one result.
-    pub(crate) max_bytes: usize,
+    pub max_bytes: usize,
     /// Set if `reader` has no summaries.
     pub(crate) querier: Option<Arc<dyn RemoteQuerier>>,
-    pub(crate) report: QueryReport,
+    pub report: QueryReport,
     pub(crate) real_labels: Arc<RealLabels>,
     pub(crate) decisions: Arc<Decisions>,
     /// `None` if its reads do not look for services with two profilers.
@@ -48,7 +49,7 @@ pub struct Session {
 }
 
 /// The results of one read, in the order of its queries.
-pub(crate) struct Results<'a> {
+pub struct Results<'a> {
     queries: slice::Iter<'a, Query>,
     parts: AnswerStream<'a>,
     /// One for each remaining query. They are read before `parts` starts and holds memory.
@@ -78,16 +79,6 @@ impl Session {
         Session { querier: Some(querier), ..self }
     }
 
-    pub async fn answer(self, mut request: AnyRequest) -> Result<Answer<AnyResponse>, Fault> {
-        Box::pin(self.resolve_words(request.selections(&self.limits))).await?;
-        let page = request.page(&self.limits);
-        let response = match page {
-            Some(page) => self.while_opening(page, Box::pin(self.respond(request))).await?,
-            None => self.respond(request).await?,
-        };
-        Ok(self.finish(response))
-    }
-
     /// Adds to a result what the session has read and missed.
     pub fn finish<T>(self, value: T) -> Answer<T> {
         let totals = self.report.totals().unwrap_or_default();
@@ -95,7 +86,7 @@ impl Session {
     }
 
     /// Returns a session for a part of the request, so that [`Session::has_missed_data`] concerns only that part.
-    pub(crate) fn fork(&self) -> Session {
+    pub fn fork(&self) -> Session {
         let reader = self.reader.clone();
         let limits = self.limits.clone();
         let report = self.report.clone();
@@ -119,16 +110,20 @@ impl Session {
     }
 
     /// Whether a read lacked data that a later one may find. Losses do not count.
-    pub(crate) fn has_missed_data(&self) -> bool {
+    pub fn has_missed_data(&self) -> bool {
         self.has_missed_data.load(Ordering::Relaxed)
     }
 
-    pub(crate) async fn read(&self, query: Query) -> Result<Answer<QueryResult>, Fault> {
+    pub async fn read(&self, query: Query) -> Result<Answer<QueryResult>, Fault> {
         self.read_all(&[query]).next().await
     }
 
+    pub async fn labels(&self, query: LabelQuery) -> Result<Vec<LabelSet>, Fault> {
+        Ok(self.read(Query::Labels(query)).await?.labels()?.value)
+    }
+
     /// Loads the names that the trees of a query will need. These trees report what fails or is missing, and count their blocks.
-    pub(crate) async fn load_names(&self, query: TreeQuery) {
+    pub async fn load_names(&self, query: TreeQuery) {
         let apart = Session { report: QueryReport::default(), ..self.fork() };
         if let Ok(Answer { reads, .. }) = apart.read(Query::Tree(TreeQuery { only_loads_names: true, ..query })).await {
             self.note_reads_ahead(reads);
@@ -136,17 +131,24 @@ impl Session {
     }
 
     /// The later reads count the blocks.
-    pub(crate) fn note_reads_ahead(&self, reads: Reads) {
+    pub fn note_reads_ahead(&self, reads: Reads) {
         self.report.add(Reads { blocks: 0, cached_blocks: 0, ..reads }, &Completeness::default());
     }
 
+    /// Counts what was read of some summaries, which no plan will count.
+    pub fn note_opened<'a>(&self, summaries: impl IntoIterator<Item = &'a FoundSummary>) {
+        for files in summaries.into_iter().filter_map(|summary| summary.files.as_ref()) {
+            self.note_reads_ahead(files.reads());
+        }
+    }
+
     /// Runs several queries with one read. Only one of their results is in memory at a time.
-    pub(crate) fn read_all<'a>(&'a self, queries: &'a [Query]) -> Results<'a> {
+    pub fn read_all<'a>(&'a self, queries: &'a [Query]) -> Results<'a> {
         Results { queries: queries.iter(), parts: self.parts(queries), marks: None, session: self }
     }
 
     /// Adds each part of a [list](Query::is_list) to `sum`, so the list need not fit into memory.
-    pub(crate) async fn fold<S: Send + 'static>(
+    pub async fn fold<S: Send + 'static>(
         &self,
         query: Query,
         mut sum: S,
@@ -288,7 +290,7 @@ impl Session {
     }
 
     /// Adds what an answer has read and missed to the report. Fails if the tenant refuses answers that lack data.
-    pub(crate) fn note<T>(&self, tenant: &TenantLimits, answer: &Answer<T>) -> Result<(), Fault> {
+    pub fn note<T>(&self, tenant: &TenantLimits, answer: &Answer<T>) -> Result<(), Fault> {
         // Rules and findings would otherwise stall at a loss until an operator accepts it.
         let missing = &match self.limits.priority {
             Priority::Interactive => answer.completeness.clone(),
@@ -304,7 +306,7 @@ impl Session {
         Ok(())
     }
 
-    pub(crate) fn note_truncation(&self, is_truncated: bool) {
+    pub fn note_truncation(&self, is_truncated: bool) {
         if is_truncated {
             self.report.add(Reads::default(), &Missing::Stacks.into());
         }
@@ -312,7 +314,7 @@ impl Session {
 }
 
 impl Results<'_> {
-    pub(crate) async fn next(&mut self) -> Result<Answer<QueryResult>, Fault> {
+    pub async fn next(&mut self) -> Result<Answer<QueryResult>, Fault> {
         if self.marks.is_none() {
             self.marks = Some(Box::pin(self.session.selection_marks(self.queries.as_slice())).await?.into_iter());
         }
@@ -330,12 +332,18 @@ impl Results<'_> {
     }
 }
 
+/// Turns the sum of a query for quantities into its series.
+pub async fn finished(answer: Answer<QueryResult>) -> Result<Quantities, Fault> {
+    let sum = answer.quantities()?.value;
+    blocking(move || sum.finish()).await
+}
+
 fn has_range(query: &Query) -> bool {
     query.select().is_none_or(|select| !select.range.is_empty())
 }
 
 /// Hides stripped profiles if the tenant's limits exclude them.
-pub(crate) fn with_visible_series(select: &mut Select, tenant: &TenantLimits) {
+pub fn with_visible_series(select: &mut Select, tenant: &TenantLimits) {
     select.selector.matchers.extend(visible_series(tenant.includes_stripped).matchers);
 }
 

@@ -8,7 +8,6 @@ mod function;
 pub(crate) mod interrupt;
 mod labels;
 mod loads;
-pub(crate) mod page;
 pub(crate) mod plan;
 mod projection;
 mod sections;
@@ -52,7 +51,7 @@ fn rest_of(query: &Query, service: Option<&str>, range: TimeRange) -> Query {
     rest
 }
 
-pub(crate) fn narrowed(select: &mut Select, service: Option<&str>) {
+pub fn narrowed(select: &mut Select, service: Option<&str>) {
     select.selector.matchers.extend(service.map(|service| Matcher::equal(SERVICE_NAME, service)));
 }
 
@@ -90,7 +89,8 @@ impl Session {
         }
     }
 
-    async fn read_rest(&self, tenant: &TenantLimits, query: &Query) -> Result<Answer<QueryResult>, Fault> {
+    /// Reads only samples, and adds nothing to the report.
+    pub async fn read_rest(&self, tenant: &TenantLimits, query: &Query) -> Result<Answer<QueryResult>, Fault> {
         let mut parts = produce(|out| async move { self.read_samples(tenant, slice::from_ref(query), &out).await });
         whole(query, &mut parts, self.max_bytes).await
     }

@@ -1,7 +1,9 @@
 //! Finds what queries lack because profiles have expired: those that only summaries still have, and the holes in these.
 
 use std::future::ready;
+use std::sync::Arc;
 
+use async_trait::async_trait;
 use flamestore_contract::{AnswerPart, FoundSummary, Query, QueryResult, SharedLabels, SummarySearch, produce};
 use flamestore_flamegraph::summary::Section;
 use flamestore_model::dropped::UsedLabels;
@@ -11,7 +13,7 @@ use flamestore_model::{AskedType, Completeness, Fault, Missing, Select, TenantId
 use futures::{StreamExt, TryStreamExt};
 use serde::{Deserialize, Serialize};
 
-use crate::limits::TenantLimits;
+use crate::limits::{QueryLimits, TenantLimits};
 use crate::session::Session;
 use crate::summaries::plan::{is_day, profiles_from};
 
@@ -23,6 +25,13 @@ const PARALLEL_DAYS: usize = 16;
 pub struct ExpiredRequest {
     tenant: TenantId,
     selects: Vec<Select>,
+}
+
+/// Answers questions about summaries for a [`Session`] whose reader has only samples.
+#[async_trait]
+pub trait RemoteQuerier: Send + Sync {
+    /// Runs a request, and returns what its answer lacks.
+    async fn completeness(&self, limits: &Arc<QueryLimits>, request: ExpiredRequest) -> Result<Completeness, Fault>;
 }
 
 /// Returns the selection of a query within the time of summaries. `None` if these do not outlast profiles.
@@ -56,13 +65,13 @@ impl Session {
         match self.querier.as_ref().filter(|_| !selects.is_empty()) {
             Some(querier) => {
                 let request = ExpiredRequest { tenant: tenant.id.clone(), selects };
-                querier.completeness(&self.limits, request.into()).await
+                querier.completeness(&self.limits, request).await
             }
             None => self.expired_of(tenant, &selects).await,
         }
     }
 
-    pub(crate) async fn expired(&self, request: ExpiredRequest) -> Result<(), Fault> {
+    pub async fn expired(&self, request: ExpiredRequest) -> Result<(), Fault> {
         for tenant in self.limits.tenants.iter().filter(|tenant| tenant.id == request.tenant) {
             self.report.add(Default::default(), &self.expired_of(tenant, &request.selects).await?);
         }
@@ -128,7 +137,7 @@ impl Session {
 }
 
 /// Returns the parts of a range whose hours have no summary. `summaries` is sorted by time.
-pub(crate) fn without_hours(range: TimeRange, summaries: &[FoundSummary]) -> Vec<TimeRange> {
+pub fn without_hours(range: TimeRange, summaries: &[FoundSummary]) -> Vec<TimeRange> {
     let hours = || summaries.iter().filter(|summary| !is_day(summary)).map(|summary| summary.window);
     let starts = [range.from_nanos].into_iter().chain(hours().map(|hour| hour.to_nanos + 1));
     let ends = hours().map(|hour| hour.from_nanos - 1).chain([range.to_nanos]);

@@ -10,38 +10,38 @@ use crate::session::Results;
 
 /// The fields of a [`TreeQuery`] that add to the names.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct TreeDetails {
-    pub(crate) origins: bool,
-    pub(crate) files: bool,
+pub struct TreeDetails {
+    pub origins: bool,
+    pub files: bool,
 }
 
 impl TreeDetails {
-    pub(crate) const FILES: TreeDetails = TreeDetails { origins: false, files: true };
+    pub const FILES: TreeDetails = TreeDetails { origins: false, files: true };
 
-    pub(crate) fn of(self, query: TreeQuery) -> TreeQuery {
+    pub fn of(self, query: TreeQuery) -> TreeQuery {
         TreeQuery { origins: self.origins, files: self.files && !self.origins, ..query }
     }
 }
 
-pub(crate) fn with_origins(query: TreeQuery) -> Query {
+pub fn with_origins(query: TreeQuery) -> Query {
     Query::Tree(TreeQuery { origins: true, ..query })
 }
 
 /// Takes a tree with [files](TreeQuery::files).
-pub(crate) async fn labelled(tree: Tree, labels: &TreeLabels) -> Result<Tree, Fault> {
+pub async fn labelled(tree: Tree, labels: &TreeLabels) -> Result<Tree, Fault> {
     let labels = labels.clone();
     blocking(move || tree.into_labels(&labels)).await
 }
 
 impl Results<'_> {
     /// Returns the answer to a query [with origins](with_origins). `service` is empty if there are several.
-    pub(crate) async fn next_with_origins(&mut self, service: &str, totals: LibraryTotals) -> Result<Tree, Fault> {
+    pub async fn next_with_origins(&mut self, service: &str, totals: LibraryTotals) -> Result<Tree, Fault> {
         let tree = self.next().await?.tree()?.value;
         self.decide_origins(tree, service, totals).await
     }
 
     /// Like [`Results::next_with_origins`], and tells namesakes apart.
-    pub(crate) async fn next_labelled_with_origins(
+    pub async fn next_labelled_with_origins(
         &mut self,
         service: &str,
         totals: LibraryTotals,
@@ -51,7 +51,7 @@ impl Results<'_> {
         self.labelled_with_origins(tree, service, totals, labels).await
     }
 
-    pub(crate) async fn labelled_with_origins(
+    pub async fn labelled_with_origins(
         &mut self,
         tree: Tree,
         service: &str,
@@ -64,16 +64,11 @@ impl Results<'_> {
     }
 
     /// Returns the answer to a query with [files](TreeQuery::files).
-    pub(crate) async fn next_labelled(&mut self, labels: &TreeLabels) -> Result<Tree, Fault> {
+    pub async fn next_labelled(&mut self, labels: &TreeLabels) -> Result<Tree, Fault> {
         labelled(self.next().await?.tree()?.value, labels).await
     }
 
-    pub(crate) async fn decide_origins(
-        &mut self,
-        tree: Tree,
-        service: &str,
-        totals: LibraryTotals,
-    ) -> Result<Tree, Fault> {
+    pub async fn decide_origins(&mut self, tree: Tree, service: &str, totals: LibraryTotals) -> Result<Tree, Fault> {
         let decide = self.origin_rules(service, totals);
         blocking(move || decide(tree)).await
     }

@@ -19,7 +19,7 @@ use crate::limits::TenantLimits;
 use crate::session::{Session, of_part, with_visible_series};
 pub(crate) use decisions::Decisions;
 use decisions::includes;
-pub(crate) use division::{CountedPart, Division};
+pub use division::{CountedPart, Division};
 pub(crate) use probe::Contested;
 
 impl Session {
@@ -117,7 +117,7 @@ impl Session {
     }
 
     /// Returns the parts in which a query for quantities was read. There are none if it was read whole.
-    pub(crate) async fn division_of(&self, mut select: Select) -> Result<Division, Fault> {
+    pub async fn division_of(&self, mut select: Select) -> Result<Division, Fault> {
         let [tenant] = &self.limits.tenants[..] else { return Ok(Arc::default()) };
         with_visible_series(&mut select, tenant);
         self.resolve_pseudo_labels(tenant, &mut select).await?;

@@ -30,13 +30,13 @@ const MIN_TIME_SHARE: f64 = 0.5;
 const MIN_WORK_SHARE: f64 = 0.7;
 
 /// Empty if all profiles count.
-pub(crate) type Division = Arc<[CountedPart]>;
+pub type Division = Arc<[CountedPart]>;
 
 #[derive(Clone)]
-pub(crate) struct CountedPart {
-    pub(crate) part: TypePart,
+pub struct CountedPart {
+    pub part: TypePart,
     /// Its profilers may have seen other processes than the division assumes.
-    pub(crate) is_guess: bool,
+    pub is_guess: bool,
 }
 
 impl CountedPart {

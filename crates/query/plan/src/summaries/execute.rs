@@ -14,14 +14,14 @@ use crate::session::Session;
 
 /// Work that reads summaries. It starts from the beginning after each [`Interrupt`] that is not a failure.
 #[async_trait]
-pub(crate) trait Attempt: Send {
+pub trait Attempt: Send {
     type Output;
 
     async fn run(&mut self, planner: &mut Planner<'_>) -> Result<Self::Output, Interrupt>;
 }
 
 /// The loop ends because each interrupt leaves more to samples, and a plan without summaries is not interrupted.
-pub(crate) async fn execute<A: Attempt>(session: &Session, mut attempt: A) -> Result<A::Output, Fault> {
+pub async fn execute<A: Attempt>(session: &Session, mut attempt: A) -> Result<A::Output, Fault> {
     let mut planner = Planner::new(session);
     loop {
         match attempt.run(&mut planner).await {
@@ -33,19 +33,19 @@ pub(crate) async fn execute<A: Attempt>(session: &Session, mut attempt: A) -> Re
 }
 
 /// The services for which the rows of a summary have no exact answer.
-pub(crate) type MissedServices = BTreeSet<String>;
+pub type MissedServices = BTreeSet<String>;
 
 type AddRows<S> = Box<dyn FnOnce(&mut S, &mut MissedServices) -> Result<(), Fault> + Send>;
 
 /// One read of rows of a summary, which are then added to a sum.
-pub(crate) struct PieceRead<S> {
+pub struct PieceRead<S> {
     window: TimeRange,
     fetch: BoxFuture<'static, Result<AddRows<S>, Fault>>,
 }
 
 impl<S: Send + 'static> PieceRead<S> {
     /// `add` may block.
-    pub(crate) fn new<R: Send + 'static>(
+    pub fn new<R: Send + 'static>(
         window: TimeRange,
         fetch: impl Future<Output = Result<R, Fault>> + Send + 'static,
         add: impl FnOnce(&mut S, R, &mut MissedServices) -> Result<(), Fault> + Send + 'static,
@@ -65,7 +65,7 @@ impl<S: Send + 'static> PieceRead<S> {
 
 /// Fetches up to `parallel` reads at a time, and adds them in their order. It goes on after a missed service, so that one new
 /// plan leaves all such services to samples.
-pub(crate) async fn add_reads<S: Send + 'static>(
+pub async fn add_reads<S: Send + 'static>(
     mut sum: S,
     reads: Vec<PieceRead<S>>,
     parallel: usize,
@@ -96,7 +96,7 @@ pub(crate) async fn add_reads<S: Send + 'static>(
 }
 
 /// Passes the fetched rows of the summary of a window to `add`, on another thread.
-pub(crate) async fn add_fetched<R: Send + 'static, T: Send + 'static>(
+pub async fn add_fetched<R: Send + 'static, T: Send + 'static>(
     window: TimeRange,
     fetched: Result<R, Fault>,
     add: impl FnOnce(R) -> Result<T, Fault> + Send + 'static,
