@@ -9,6 +9,7 @@ use flamestore_index::{Index, Snapshot, View, Why, hidden};
 use flamestore_model::{Fault, Kind, TenantId};
 use futures::StreamExt;
 
+use crate::job_disk::JobDisk;
 use crate::lease::TenantLeases;
 use crate::metrics::TenantJobs;
 use crate::run::Compactor;
@@ -50,10 +51,16 @@ impl Compactor {
             leased_by_others.iter().for_each(|job| self.report_conflict(tenant, job));
             let mut failed = None;
             let mut done = 0;
+            let disk = JobDisk::new(&self.config);
             // A request to merge duplicates goes first, and the next plan has the skipped jobs again. The first job
             // is never skipped, so that requests cannot stop compaction.
             let run = async |position: usize, job: Job| {
                 if position > 0 && self.duplicates.waiting() > 0 {
+                    return Ok(0);
+                }
+                let _on_disk = disk.reserve(&job).await;
+                if position > 0 && !Box::pin(self.is_still_free(tenant, &job, &leases)).await {
+                    self.report_conflict(tenant, &job);
                     return Ok(0);
                 }
                 self.leased(index, &view, job, &leases).await
@@ -103,6 +110,12 @@ impl Compactor {
                 }
             }
         }
+    }
+
+    /// Other compactors may have taken sources of a job since `planned_with` was read, also for jobs of another plan.
+    async fn is_still_free(&self, tenant: &TenantId, job: &Job, planned_with: &TenantLeases) -> bool {
+        let taken = self.leases.tenant_leases(tenant).await.taken_since(planned_with);
+        job.sources.iter().all(|source| !taken.contains(&source.ulid))
     }
 
     /// Runs a job if its lease is available. Returns the number of finished jobs, 0 or 1.

@@ -73,11 +73,20 @@ pub struct TenantLeases {
     next: BTreeMap<Ulid, u64>,
     /// Blocks that are leased by other compactors.
     by_others: BTreeSet<Ulid>,
+    /// The blocks of each job whose last term belongs to another compactor, even if it has expired.
+    jobs_of_others: BTreeMap<Ulid, Vec<Ulid>>,
 }
 
 impl TenantLeases {
     pub fn is_free(&self, source: Ulid) -> bool {
         !self.by_others.contains(&source)
+    }
+
+    /// The blocks for which other compactors have created a term since `before` was read. Expired terms count too,
+    /// because their job may be done.
+    pub fn taken_since(&self, before: &TenantLeases) -> BTreeSet<Ulid> {
+        let new = self.jobs_of_others.iter().filter(|(job, _)| self.next.get(*job) > before.next.get(*job));
+        new.flat_map(|(_, sources)| sources).copied().collect()
     }
 
     /// Returns whether another compactor may be running a job.
@@ -132,9 +141,11 @@ impl Leases {
         for (job, term) in last_terms(&self.lease_objects(tenant).await?) {
             leases.next.insert(job, term + 1);
             let found = self.term(tenant, job, term).await?;
-            if let Some(found) = found.filter(|f| f.owner != self.owner && self.is_valid(tenant, term, f)) {
-                leases.by_others.extend(found.sources);
+            let Some(found) = found.filter(|found| found.owner != self.owner) else { continue };
+            if self.is_valid(tenant, term, &found) {
+                leases.by_others.extend(&found.sources);
             }
+            leases.jobs_of_others.insert(job, found.sources);
         }
         Ok(leases)
     }

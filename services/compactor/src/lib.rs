@@ -9,6 +9,7 @@ pub mod compact;
 pub mod config;
 pub mod disk;
 pub mod free_space;
+mod job_disk;
 pub mod lease;
 pub mod lost;
 pub mod restore;

@@ -4,11 +4,14 @@
 //! of one job and creates the files of its blocks within a memory budget. This crate does not write to the bucket and
 //! does not use the clock.
 
+mod batches;
+mod groups;
 pub mod merge;
 pub mod plan;
 pub mod retain;
 mod shards;
 mod split;
+mod window;
 
 pub use merge::{Merge, MergeCost, MergeOutput, MergeResources, merge};
 pub use plan::{Job, PlanConfig, next_due, plan};

@@ -32,7 +32,7 @@ use flamestore_model::{Fault, TenantId};
 use flamestore_tasks::{Pacing, try_blocking};
 
 use crate::plan;
-use crate::split::{BlockLimits, Part, parts};
+use crate::split::{BlockLimits, Part, origin_of_part, parts};
 use joined::Joined;
 use memory::{CountedMemory, Memory};
 
@@ -235,7 +235,6 @@ impl Sources {
     fn write(&self, part: &Part) -> Result<Option<Written>, Fault> {
         let within = |source: &Arc<BlockSource>| part.range.map_or(source.clone(), |range| source.within(range).into());
         let sources: Vec<Arc<BlockSource>> = part.sources.iter().map(|at| within(&self.blocks[*at])).collect();
-        let first_origin = sources.iter().flat_map(|source| source.meta().origins()).next();
         let meta = BlockMeta {
             ulid: part.ulid,
             tenant: self.tenant.clone(),
@@ -243,7 +242,7 @@ impl Sources {
             max_version: self.max_version,
             origin: Origin::default(),
             sources: Vec::from_iter(BTreeSet::from_iter(sources.iter().map(|source| source.meta().ulid))),
-            origins: Vec::from_iter(first_origin.map(|origin| origin.split_by(part.ulid))),
+            origins: Vec::from_iter(origin_of_part(sources.iter().map(|source| &**source.meta()), part.ulid)),
         };
         let mut written = self.write_services(&sources, &part.services, &meta)?;
         if let Some(Written { meta, .. }) = &mut written {

@@ -4,7 +4,13 @@
 //! blocks of lower levels are merged into one block of the level of the range, starting with the shortest range. So
 //! each profile is rewritten once per range. The current window is compacted only if it has very many blocks.
 //!
-//! The first compaction divides a large tenant into shards by service. Each shard then has jobs of its own.
+//! A large tenant is also sorted by service on the way, as in a distribution sort with one pass for each level. A job
+//! has a bounded size, reads its sources whole, and cuts its result into narrower shards than they have. The jobs of the
+//! next level each take one of these shards. The blocks of a window are divided into `groups` by shard, and each group
+//! into `batches` by size; `shards` chooses the cuts.
+
+#[cfg(test)]
+mod fleet_tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -13,19 +19,23 @@ use flamestore_block::ulid::block_id;
 use flamestore_block::{Meta, Ulid};
 use flamestore_model::TimeRange;
 
-use crate::merge::memory::{kept_page_bytes, reader_bytes};
-use crate::shards::Cuts;
-use crate::split::{BlockLimits, Size, sizes};
+use crate::batches::{batches, first_ingester};
+use crate::groups::{groups, join_neighbours};
+use crate::merge::memory::reader_bytes;
+use crate::shards::{self, Cuts};
+use crate::split::{BlockLimits, bytes};
+use crate::window::Window;
 
 /// Number of flushed blocks from which the current window is compacted too.
 pub const MAX_OPEN_BLOCKS: usize = 12;
 /// Maximum number of blocks of one job. Each needs open readers and a table of stacks.
 pub const MAX_SOURCES: usize = 128;
 
-/// Memory for pages that are kept between services does not reduce a job to fewer blocks than this.
-const MIN_SOURCES: u64 = 6;
 /// Memory of an open source in addition to pages: the footers of its files, and small files.
 const SOURCE_BYTES: u64 = 256 << 10;
+/// The first compaction of a window with more than two full blocks has a multiple of this many jobs, so that several
+/// compactors can share it evenly.
+const SHARED_JOBS: u64 = 4;
 
 #[derive(Debug, Clone)]
 pub struct PlanConfig {
@@ -36,8 +46,13 @@ pub struct PlanConfig {
     /// Maximum memory of a job. Reading its sources takes at most half of it, as estimated by [`memory`]. So it limits
     /// how many blocks are merged at once, but never prevents a merge.
     pub max_memory_bytes: u64,
-    /// The sources of a job have at most twice the bytes of a block, so that it is short.
     pub limits: BlockLimits,
+}
+
+impl PlanConfig {
+    pub(crate) fn last_level(&self) -> u32 {
+        u32::try_from(self.ranges.len()).unwrap_or(u32::MAX)
+    }
 }
 
 /// A merge of blocks.
@@ -60,6 +75,11 @@ impl Job {
         let sources: Vec<u8> = sources.iter().flat_map(|id| id.0.to_be_bytes()).collect();
         block_id(start, &[b"job", &self.level.to_le_bytes(), &sources])
     }
+
+    /// The total size of the sources.
+    pub fn bytes(&self) -> u64 {
+        bytes(&Vec::from_iter(&self.sources))
+    }
 }
 
 /// Returns the jobs that can run now, most urgent first. Each block is in at most one job. `blocks` must not include
@@ -68,38 +88,45 @@ impl Job {
 pub fn plan(blocks: &[Meta], rewrite: &BTreeSet<Ulid>, now_ms: i64, config: &PlanConfig) -> Vec<Job> {
     let mut jobs = Vec::new();
     let mut taken = BTreeSet::new();
-    let mut cuts = Cuts::latest(blocks);
-    let last_level = u32::try_from(config.ranges.len()).unwrap_or(u32::MAX);
+    let mut cuts = Cuts::of(blocks, config);
+    let last_level = config.last_level();
     let limits = config.limits;
     for block in blocks.iter().filter(|block| limits.spans_days(block)) {
         taken.insert(block.ulid);
         jobs.push(Job { level: 1, sources: vec![block.clone()], cuts: Vec::new(), limits });
     }
     // Its parts belong to any of the windows that it spans, so these wait.
-    let waiting: Vec<TimeRange> = jobs.iter().flat_map(|job| &job.sources).map(Meta::range).collect();
+    let waiting = disjoint(jobs.iter().flat_map(|job| &job.sources).map(Meta::range).collect());
     for (level, range) in (1u32..).zip(&config.ranges) {
         let mut windows: BTreeMap<Window, Vec<&Meta>> = BTreeMap::new();
         for block in blocks.iter().filter(|block| block.level <= level && block.level < last_level) {
             windows.entry(Window::of(block, *range)).or_default().push(block);
         }
         for (window, all) in windows {
-            let mut members: Vec<&Meta> = all.iter().copied().filter(|block| block.level < level).collect();
+            let members: Vec<&Meta> = all.iter().copied().filter(|block| block.level < level).collect();
             // A window waits for the jobs of shorter ranges in it. Otherwise their results would become a second block
             // later.
-            let is_spanned = |block: &Meta| waiting.iter().any(|range| range.overlaps(block.range()));
-            if members.iter().any(|block| taken.contains(&block.ulid) || (level > 1 && is_spanned(block))) {
+            let waits = |block: &&Meta| taken.contains(&block.ulid) || (level > 1 && overlaps(&waiting, block.range()));
+            let is_over = window.over_at(config.settle) <= now_ms.saturating_mul(1_000_000);
+            let is_due = is_over || (level == 1 && is_crowded(&members, limits));
+            if !is_due || members.iter().any(waits) {
                 continue;
             }
-            let over = window.over_at(config.settle) <= now_ms.saturating_mul(1_000_000);
-            if !over && (level > 1 || members.len() < MAX_OPEN_BLOCKS) {
-                continue;
+            // Once some jobs are done, dividing the rest again would only make the jobs smaller.
+            let is_shared = level == 1 && members.len() == all.len() && bytes(&members) / 2 > limits.max_bytes;
+            let mut groups = groups(members, config);
+            if level == last_level {
+                groups = join_neighbours(groups, config);
             }
-            members.sort_by_key(|block| (&block.shard, block.min_time_nanos, block.ulid));
-            for group in members.chunk_by(|a, b| a.shard == b.shard) {
-                let cuts = if group[0].shard.is_all() { cuts.for_blocks(group, &all, config) } else { Vec::new() };
-                for batch in batches(group, config).into_iter().filter(|batch| batch.len() > 1 || !cuts.is_empty()) {
+            for group in groups {
+                let mut batches = batches(group.clone(), if is_shared { SHARED_JOBS } else { 1 }, config);
+                batches.retain(|batch| is_worth_a_job(batch, limits));
+                let has_cuts = level < last_level && !batches.is_empty();
+                let of_group = if has_cuts { cuts.for_group(&group, level, batches.len()) } else { Vec::new() };
+                for batch in batches {
                     taken.extend(batch.iter().map(|block| block.ulid));
-                    jobs.push(Job { level, sources: batch.into_iter().cloned().collect(), cuts: cuts.clone(), limits });
+                    let cuts = shards::for_batch(&of_group, &batch, limits);
+                    jobs.push(Job { level, sources: batch.into_iter().cloned().collect(), cuts, limits });
                 }
             }
         }
@@ -113,6 +140,43 @@ pub fn plan(blocks: &[Meta], rewrite: &BTreeSet<Ulid>, now_ms: i64, config: &Pla
         jobs.push(Job { level: block.level.max(1), sources: vec![block.clone()], cuts: Vec::new(), limits });
     }
     jobs
+}
+
+/// Returns whether the flushed blocks of a window are merged before it is over. They are if one ingester has very many,
+/// or if they are very many and small. A large fleet always has many blocks, but each service is only in a few of them.
+fn is_crowded(flushed: &[&Meta], limits: BlockLimits) -> bool {
+    let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
+    for block in flushed {
+        *counts.entry(first_ingester(block)).or_default() += 1;
+    }
+    let are_many_and_small = flushed.len() >= MAX_OPEN_BLOCKS && bytes(flushed) <= limits.max_bytes;
+    are_many_and_small || counts.values().any(|count| *count >= MAX_OPEN_BLOCKS)
+}
+
+/// A single block waits for the next level, unless it is a flushed one that is too large.
+fn is_worth_a_job(batch: &[&Meta], limits: BlockLimits) -> bool {
+    match batch {
+        [only] => only.level == 0 && only.stats.bytes > limits.max_bytes,
+        _ => true,
+    }
+}
+
+/// Returns the same times as sorted ranges that do not overlap.
+fn disjoint(mut ranges: Vec<TimeRange>) -> Vec<TimeRange> {
+    ranges.sort_by_key(|range| range.from_nanos);
+    let mut joined: Vec<TimeRange> = Vec::new();
+    for range in ranges {
+        match joined.last_mut().filter(|last| last.overlaps(range)) {
+            Some(last) => *last = last.span(range),
+            None => joined.push(range),
+        }
+    }
+    joined
+}
+
+fn overlaps(disjoint: &[TimeRange], range: TimeRange) -> bool {
+    let first = disjoint.partition_point(|it| it.to_nanos < range.from_nanos);
+    disjoint.get(first).is_some_and(|it| it.overlaps(range))
 }
 
 fn is_oversized(block: &Meta, config: &PlanConfig) -> bool {
@@ -132,59 +196,6 @@ pub fn next_due(blocks: &[Meta], now_ms: i64, config: &PlanConfig) -> Option<i64
         windows.map(|window| window.over_at(config.settle).saturating_add(999_999).div_euclid(1_000_000))
     });
     ends.filter(|end| *end > now_ms).min()
-}
-
-/// A time range whose blocks are merged into one.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Window {
-    number: i64,
-    nanos: i64,
-}
-
-impl Window {
-    fn of(block: &Meta, range: Duration) -> Self {
-        let nanos = i64::try_from(range.as_nanos()).unwrap_or(i64::MAX).max(1);
-        Window { number: block.min_time_nanos.div_euclid(nanos), nanos }
-    }
-
-    /// Returns the time at which all blocks of the window are expected to exist.
-    fn over_at(self, settle: Duration) -> i64 {
-        let end = self.number.saturating_add(1).saturating_mul(self.nanos);
-        end.saturating_add(i64::try_from(settle.as_nanos()).unwrap_or(i64::MAX))
-    }
-}
-
-/// Divides the blocks of one shard and window into batches that fit the limits.
-fn batches<'a>(group: &[&'a Meta], config: &PlanConfig) -> Vec<Vec<&'a Meta>> {
-    let budget = config.max_memory_bytes / 2;
-    let limits = config.limits;
-    // The merge could only divide a single service by time again.
-    let is_one_service = sizes(group.iter().copied()).len() == 1;
-    let mut batches: Vec<Vec<&Meta>> = Vec::new();
-    let mut open = Vec::new();
-    let mut used = 0u64;
-    let mut bytes = 0u64;
-    let mut size = Size::default();
-    for &block in group {
-        // A merge is slower if it cannot keep pages, but that is better than merging very few blocks.
-        let needs = memory(block);
-        let needs = needs.max(needs.saturating_add(kept_page_bytes(block)).min(budget / MIN_SOURCES));
-        let own = sizes([block]).into_values().next().unwrap_or_default();
-        let is_full = open.len() > 1 && (used.saturating_add(needs) > budget || open.len() == MAX_SOURCES);
-        let is_long = (open.len() > 1 || block.level > 0) && (bytes + block.stats.bytes) / 2 > limits.max_bytes;
-        if !open.is_empty() && (is_full || is_long || (is_one_service && !size.plus(own).fits(limits))) {
-            batches.push(std::mem::take(&mut open));
-            used = 0;
-            bytes = 0;
-            size = Size::default();
-        }
-        open.push(block);
-        used = used.saturating_add(needs);
-        bytes += block.stats.bytes;
-        size = size.plus(own);
-    }
-    batches.push(open);
-    batches
 }
 
 /// Estimates the memory for reading a source: pages of its largest dataset, and the footers of its files.
@@ -335,13 +346,54 @@ mod tests {
         assert_eq!(plan(&blocks, 60_000, &config()).len(), 1);
     }
 
+    fn limited(max_bytes: u64) -> PlanConfig {
+        PlanConfig { limits: BlockLimits { max_bytes, ..BlockLimits::default() }, ..config() }
+    }
+
+    fn of_shard(id: u128, level: u32, minute: i64, from: &str, until: &str) -> Meta {
+        let until = (!until.is_empty()).then(|| until.to_owned());
+        Meta { shard: flamestore_block::Shard { from: from.into(), until }, ..block(id, level, minute) }
+    }
+
+    #[test]
+    fn large_blocks_of_many_ingesters_wait_for_the_end_of_their_window() {
+        let flushed = |ingesters: u128| {
+            let origin = |id: u128| Origin { ingester: format!("i{}", id % ingesters), epoch: id as u64 };
+            Vec::from_iter((0..MAX_OPEN_BLOCKS as u128).map(|id| Meta { origin: origin(id), ..block(id, 0, 1) }))
+        };
+        assert_eq!(plan(&flushed(4), 60_000, &limited(20_000)), []);
+        assert_eq!(plan(&flushed(4), 60_000, &limited(60_000)).len(), 1);
+        assert_eq!(plan(&flushed(1), 60_000, &limited(20_000)).len(), 1);
+        let by_ingester = [[0, 4, 8], [1, 5, 9], [2, 6, 10], [3, 7, 11]].map(|ids| (1, ids.to_vec()));
+        assert_eq!(ids(&plan(&flushed(4), 2 * HOUR, &limited(20_000))), by_ingester);
+    }
+
+    #[test]
+    fn a_wide_shard_takes_those_inside_it_unless_they_are_too_much() {
+        let narrow = |id: u128| {
+            let (from, until) = [("", "g"), ("g", "p"), ("p", "")][id as usize % 3];
+            of_shard(id, 1, 0, from, until)
+        };
+        let blocks = Vec::from_iter((0..6).map(narrow).chain([block(6, 0, 60)]));
+        assert_eq!(ids(&plan(&blocks, 3 * HOUR, &limited(5000))), [(2, vec![0, 1, 2, 3, 4, 5, 6])]);
+        let blocks = Vec::from_iter((0..9).map(narrow).chain([block(9, 0, 60)]));
+        let apart = [(2, vec![0, 3, 6]), (2, vec![1, 4, 7]), (2, vec![2, 5, 8])];
+        assert_eq!(ids(&plan(&blocks, 3 * HOUR, &limited(5000))), apart);
+    }
+
+    #[test]
+    fn the_last_level_joins_neighbours_but_not_across_a_gap() {
+        let shards = [("", "c"), ("c", "g"), ("e", "k"), ("p", "t"), ("t", "")];
+        let blocks = Vec::from_iter((0..).zip(shards).map(|(id, (from, until))| of_shard(id, 2, 0, from, until)));
+        assert_eq!(ids(&plan(&blocks, 9 * HOUR, &limited(5000))), [(3, vec![0, 1, 2]), (3, vec![3, 4])]);
+    }
+
     #[test]
     fn the_memory_budget_limits_the_size_of_jobs() {
         let blocks: Vec<Meta> = (0..10).map(|i| block(i + 1, 0, i as i64)).collect();
         let config = PlanConfig { max_memory_bytes: 6 * memory(&blocks[0]), ..config() };
         let jobs = plan(&blocks, 9 * HOUR, &config);
-        assert!(jobs.iter().all(|j| j.sources.len() == 3), "{:?}", ids(&jobs));
-        assert_eq!(jobs.len(), 3);
+        assert_eq!(Vec::from_iter(jobs.iter().map(|job| job.sources.len())), [3, 2, 3, 2]);
         let config = PlanConfig { max_memory_bytes: 1, ..config };
         let jobs = plan(&blocks, 9 * HOUR, &config);
         assert!(jobs.iter().all(|j| j.sources.len() == 2), "no block is too large: {:?}", ids(&jobs));

@@ -4,8 +4,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use flamestore_block::ulid::block_id;
-use flamestore_block::{Meta, Shard, Ulid, VERSION};
+use flamestore_block::{Meta, Origin, Shard, Ulid, VERSION};
 use flamestore_model::TimeRange;
+
+/// The size of a job in full blocks. It bounds the time and the temporary files of a job. Smaller jobs would make fewer
+/// shards in each pass, and leave the day of a large fleet less sorted.
+const MAX_JOB_BLOCKS: u64 = 8;
 
 /// The limits of a compacted block. The default has none.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -36,6 +40,11 @@ impl Default for BlockLimits {
 }
 
 impl BlockLimits {
+    /// The most bytes of the sources of a job, unless they are only two.
+    pub fn max_job_bytes(self) -> u64 {
+        self.max_bytes.saturating_mul(MAX_JOB_BLOCKS)
+    }
+
     /// Such a block would be read for all the time that it spans, and would outlast the retention of its first profiles.
     pub(crate) fn spans_days(self, block: &Meta) -> bool {
         block.level == 0 && block.max_time_nanos.saturating_sub(block.min_time_nanos) > self.day_nanos
@@ -65,6 +74,24 @@ impl Size {
             && self.nodes <= limits.max_service_nodes
             && self.profiles <= limits.max_service_profiles
     }
+}
+
+pub(crate) fn bytes(blocks: &[&Meta]) -> u64 {
+    blocks.iter().map(|block| block.stats.bytes).fold(0, u64::saturating_add)
+}
+
+/// Returns the narrowest shard that contains those of the blocks.
+pub(crate) fn span(blocks: &[&Meta]) -> Shard {
+    let from = blocks.iter().map(|block| &block.shard.from).min();
+    let ends: Option<Vec<&String>> = blocks.iter().map(|block| block.shard.until.as_ref()).collect();
+    Shard { from: from.cloned().unwrap_or_default(), until: ends.and_then(|ends| ends.into_iter().max()).cloned() }
+}
+
+/// Returns the origin of a block of a split that is not the last one. It names the first ingester of the sources, by which
+/// the next level forms its jobs.
+pub(crate) fn origin_of_part<'a>(sources: impl Iterator<Item = &'a Meta>, part: Ulid) -> Option<Origin> {
+    let first = sources.flat_map(Meta::origins).min_by_key(|&origin| (origin.flushed_by().is_empty(), origin))?;
+    Some(first.split_by(part))
 }
 
 pub(crate) fn sizes<'a>(blocks: impl IntoIterator<Item = &'a Meta>) -> BTreeMap<&'a str, Size> {
@@ -128,8 +155,7 @@ pub(crate) fn parts(
     days: &BTreeSet<i64>,
     limits: BlockLimits,
 ) -> Vec<Part> {
-    let is_common = |shard: &Shard| sources.iter().all(|source| source.shard == *shard);
-    let whole = sources.first().map(|first| first.shard.clone()).filter(is_common).unwrap_or_default();
+    let whole = span(sources);
     let sizes = sizes(sources.iter().copied());
     let mut parts = Vec::new();
     // A single source is divided only for its bytes. Its nodes cannot be reduced by a split.

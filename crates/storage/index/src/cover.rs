@@ -18,25 +18,43 @@ pub fn cover(mut metas: Vec<Meta>) -> (Vec<Meta>, Vec<Meta>) {
     let size =
         |m: &Meta| (m.origins().iter().filter(|origin| !origin.flushed_by().is_empty()).count(), m.origins().len());
     metas.sort_by_cached_key(|m| (Reverse(size(m)), replaced.contains(&m.ulid), Reverse(m.ulid)));
-    let mut covered: HashSet<Origin> = HashSet::new();
-    let (mut live, mut redundant) = (Vec::new(), Vec::new());
+    // An abandoned block is not marked as dead, because the next attempt writes it again under the same id. If it has
+    // merged other blocks, these are needed again, so the choice is repeated without it.
+    loop {
+        let (chosen, covered) = choose(&metas);
+        let is_left_out = |meta: &Meta| meta.origins().iter().any(|origin| is_abandoned(origin, &covered));
+        let abandoned: HashSet<Ulid> = metas
+            .iter()
+            .filter(|meta| chosen.contains(&meta.ulid) && is_left_out(meta))
+            .map(|meta| meta.ulid)
+            .collect();
+        if abandoned.is_empty() {
+            let (mut live, redundant): (Vec<Meta>, _) = metas.into_iter().partition(|meta| chosen.contains(&meta.ulid));
+            live.sort_by_key(|m| m.ulid);
+            return (live, redundant);
+        }
+        metas.retain(|meta| !abandoned.contains(&meta.ulid));
+    }
+}
+
+/// Takes each block that shares no origin with one that was taken before. Returns their ids and origins.
+fn choose(metas: &[Meta]) -> (HashSet<Ulid>, HashSet<&Origin>) {
+    let mut chosen = HashSet::new();
+    let mut covered = HashSet::new();
     for meta in metas {
-        if meta.origins().iter().any(|origin| covered.contains(origin)) {
-            redundant.push(meta);
-        } else {
-            covered.extend(meta.origins().iter().cloned());
-            live.push(meta);
+        if !meta.origins().iter().any(|origin| covered.contains(origin)) {
+            covered.extend(meta.origins());
+            chosen.insert(meta.ulid);
         }
     }
-    // The profiles of a split that was not completed, or that lost against another compaction, are in other blocks.
-    // Such a block is not marked as dead, because the next attempt writes it again under the same id.
-    let is_abandoned = |origin: &Origin| {
-        let mut splits = origin.with_ancestors().filter_map(|origin| origin.before_split());
-        splits.any(|(before, split)| covered.contains(&before) && !covered.contains(&Origin::of_split(split)))
-    };
-    live.retain(|meta| !meta.origins().iter().any(is_abandoned));
-    live.sort_by_key(|m| m.ulid);
-    (live, redundant)
+    (chosen, covered)
+}
+
+/// Returns whether an origin comes from a split whose profiles are in other blocks. The split was not completed, has lost
+/// against another compaction, or its last block is gone while its sources still exist.
+fn is_abandoned(origin: &Origin, covered: &HashSet<&Origin>) -> bool {
+    let mut splits = origin.with_ancestors().filter_map(|origin| origin.before_split());
+    splits.any(|(before, split)| covered.contains(&before) && !covered.contains(&Origin::of_split(split)))
 }
 
 #[cfg(test)]
@@ -79,6 +97,16 @@ mod tests {
         assert_eq!(live(&[&compacted(13, 1, &[&a, &b, &c]), &large_a, &large_b]), [13], "another one has won");
         assert_eq!(live(&[&compacted(14, 2, &[&rest, &c]), &large_a, &large_b]), [11, 12, 14]);
         assert_eq!(live(&[&large_a, &large_b]), [11, 12], "retention has deleted the rest");
+    }
+
+    #[test]
+    fn the_other_sources_of_an_abandoned_block_are_live() {
+        let (a, b) = (meta(1, 0), meta(2, 0));
+        // A deletion request has emptied the last block of this split.
+        let part = Meta { origins: vec![a.origin.split_by(Ulid(10))], ..compacted(10, 1, &[&a]) };
+        let merged = compacted(11, 2, &[&part, &b]);
+        let (live, redundant) = cover(vec![a, b, part, merged]);
+        assert_eq!((ids(&live), ids(&redundant)), (vec![1, 2], vec![]));
     }
 
     #[test]

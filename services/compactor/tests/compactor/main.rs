@@ -22,6 +22,7 @@ mod random_history;
 mod recent;
 mod restore;
 mod same;
+mod scale;
 mod service_reads;
 mod shards;
 mod sim;

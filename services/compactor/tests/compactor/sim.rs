@@ -13,6 +13,7 @@ use flamestore_model::TimeRange;
 use futures::TryStreamExt;
 
 use flamestore_admin::receipt::DeletionState;
+use flamestore_compactor::CompactorConfig;
 use flamestore_compactor::lost::CLEANUPS_UNTIL_LOST;
 
 use crate::call_order::CallOrder;
@@ -139,6 +140,16 @@ impl World {
         self.compactor().clean_all().await.unwrap();
     }
 
+    /// Flushes profiles of half of the services twice, sometimes for an hour that is compacted already.
+    async fn flush_fleet(&mut self) {
+        let minutes_ago = if self.below(4) == 0 { self.below(180) } else { 0 };
+        for _ in 0..2 {
+            let time = self.clock.now_nanos() - minutes_ago as i64 * 60_000_000_000;
+            self.push_fleet((self.below(2)..20).step_by(2), time).await;
+            self.engine().flush().await.unwrap();
+        }
+    }
+
     async fn step(&mut self, when: &str) {
         match self.below(18) {
             0..=3 => {
@@ -193,13 +204,28 @@ fn runtime() -> tokio::runtime::Runtime {
     tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build().unwrap()
 }
 
+/// In these seeds, tenant 0 has so many profiles that each level has several jobs and cuts their results.
+fn has_fleet(seed: u64) -> bool {
+    seed % 8 == 3
+}
+
 /// Returns every call of the bucket.
 async fn simulate(seed: u64, events: Arc<EventCounts>) -> Vec<String> {
     // Only one job at a time, because the order of calls of concurrent jobs is not deterministic.
-    let mut world = World::tuned(seed, events, |config| config.concurrency = 1).await;
+    let small: fn(&mut CompactorConfig) = |config| config.concurrency = 1;
+    let large: fn(&mut CompactorConfig) = |config| {
+        config.concurrency = 1;
+        config.plan.limits.max_bytes = 32 << 10;
+        // About six sources.
+        config.plan.max_memory_bytes = 6 << 20;
+    };
+    let mut world = World::tuned(seed, events, if has_fleet(seed) { large } else { small }).await;
     world.injector.order.get_or_init(|| CallOrder::start(seed));
     for step in 0..STEPS {
         let when = format!("seed {seed}, step {step}");
+        if has_fleet(seed) && world.below(2) == 0 {
+            world.flush_fleet().await;
+        }
         world.step(&when).await;
         if step % 3 == 0 {
             world.check(&when).await;
@@ -247,6 +273,21 @@ fn simulations_are_deterministic() {
         assert_eq!(differs.map(|at| (at, &one[at], &other[at])), None, "seed {seed}");
         assert_eq!(one.len(), other.len(), "seed {seed}");
     }
+}
+
+#[test]
+fn answers_are_correct_while_a_large_tenant_is_sorted_through_faults() {
+    let events = Arc::new(EventCounts::default());
+    for seed in (0..SEEDS).filter(|seed| has_fleet(*seed)).take(4) {
+        runtime().block_on(simulate(seed, events.clone()));
+    }
+    let metrics = events.compactor();
+    let blocks = ["1", "2", "3"].map(|level| metrics.compactions_total.with([level]).get());
+    let jobs = metrics.group_compaction_runs_started_total.get();
+    assert!(
+        blocks.iter().all(|blocks| *blocks > 8) && blocks.iter().sum::<u64>() > 2 * jobs,
+        "{blocks:?} of {jobs} jobs"
+    );
 }
 
 #[test]
