@@ -659,6 +659,10 @@ paths:
       operationId: listBlocks
       tags: [blocks]
       summary: List live and lost blocks
+      description: |
+        Without `limit`, the server reads the `meta.json` of every block of a large tenant.
+      parameters:
+        - { name: limit, in: query, schema: { type: integer, minimum: 0 }, example: 50, description: "Return only this many live blocks, the newest first." }
       responses:
         "200":
           description: The blocks of the tenant.
@@ -1955,6 +1959,13 @@ components:
       properties:
         blocks: { type: array, items: { $ref: "#/components/schemas/Block" } }
         lost: { type: array, items: { $ref: "#/components/schemas/LostBlock" }, description: "Blocks whose objects are missing." }
+        total:
+          type: object
+          description: The sums of all live blocks, also of those beyond `limit`.
+          properties:
+            blocks: { type: integer, format: int64 }
+            profiles: { type: integer, format: int64 }
+            bytes: { type: integer, format: int64 }
     Block:
       type: object
       properties:

@@ -15,7 +15,7 @@ use flamestore_block::Ulid;
 use flamestore_clock::Clock;
 use flamestore_model::{Fault, TenantId};
 use flamestore_objstore::{Bucket, Object, Put, sealed};
-use futures::TryStreamExt;
+use futures::{StreamExt, TryStreamExt, stream};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
@@ -36,6 +36,10 @@ pub const SWEEP_AFTER: Duration = Duration::from_secs(3600 + 300);
 const MAX_FUTURE_TERMS: usize = 1000;
 /// Maximum number of terms of a job. They last for weeks.
 const MAX_TERMS: u64 = 10_000;
+/// Maximum number of cached terms of all tenants. Beyond it, those of the other tenants are dropped.
+const MAX_CACHED_TERMS: usize = 10_000;
+/// Number of terms that are read or deleted concurrently.
+const PARALLEL_TERMS: usize = 16;
 
 const VERSION: u32 = 1;
 const SUFFIX: &str = ".json";
@@ -54,6 +58,16 @@ struct LeaseTerm {
     sources: Vec<Ulid>,
 }
 
+/// An object in the listing of a tenant's leases.
+#[derive(Clone)]
+struct ListedTerm {
+    object: Object,
+    job: Ulid,
+    term: u64,
+    /// `None` if it is damaged or no longer exists.
+    content: Option<Arc<LeaseTerm>>,
+}
+
 /// The leases of this process.
 pub struct Leases {
     /// The name of this process. It should be the same after a restart.
@@ -64,6 +78,8 @@ pub struct Leases {
     observer: Arc<dyn AdminObserver>,
     /// Terms that expire impossibly late, with the monotonic time at which this process first saw them.
     future_terms: Mutex<HashMap<String, u64>>,
+    /// The terms of each tenant's last listing, by key. Every job lists the leases, and a large tenant has many jobs.
+    cached_terms: Mutex<HashMap<TenantId, HashMap<String, ListedTerm>>>,
 }
 
 /// The current leases of a tenant.
@@ -125,7 +141,15 @@ fn millis(duration: Duration) -> i64 {
 impl Leases {
     pub fn new(owner: String, parts: &AdminParts, metrics: Arc<CompactorMetrics>) -> Self {
         let (bucket, clock, observer) = (parts.bucket.clone(), parts.clock.clone(), parts.observer.clone());
-        Leases { owner, bucket, clock, metrics, observer, future_terms: Mutex::default() }
+        Leases {
+            owner,
+            bucket,
+            clock,
+            metrics,
+            observer,
+            future_terms: Mutex::default(),
+            cached_terms: Mutex::default(),
+        }
     }
 
     /// Reads the leases of a tenant. If that fails, all jobs count as free.
@@ -138,14 +162,15 @@ impl Leases {
 
     async fn read_leases(&self, tenant: &TenantId) -> Result<TenantLeases, Fault> {
         let mut leases = TenantLeases::default();
-        for (job, term) in last_terms(&self.lease_objects(tenant).await?) {
-            leases.next.insert(job, term + 1);
-            let found = self.term(tenant, job, term).await?;
-            let Some(found) = found.filter(|found| found.owner != self.owner) else { continue };
-            if self.is_valid(tenant, term, &found) {
+        let listed = self.listed_terms(tenant).await?;
+        let last_terms = listed.chunk_by(|a, b| a.job == b.job).filter_map(<[ListedTerm]>::last);
+        for ListedTerm { job, term, content, .. } in last_terms {
+            leases.next.insert(*job, term + 1);
+            let Some(found) = content.as_deref().filter(|found| found.owner != self.owner) else { continue };
+            if self.is_valid(tenant, *term, found) {
                 leases.by_others.extend(&found.sources);
             }
-            leases.jobs_of_others.insert(job, found.sources);
+            leases.jobs_of_others.insert(*job, found.sources.clone());
         }
         Ok(leases)
     }
@@ -246,26 +271,24 @@ impl Leases {
 
     /// Deletes expired terms. Returns the number of remaining leases.
     pub async fn sweep_leases(&self, tenant: &TenantId) -> Result<usize, Fault> {
-        let mut left = 0;
-        for object in self.lease_objects(tenant).await? {
-            let expired = match parse(&object.key) {
-                None => false,
-                Some((job, term)) => match self.term(tenant, job, term).await? {
-                    None => true,
-                    Some(found) => {
-                        let long_ago = found.expires_ms.saturating_add(millis(KEEP_EXPIRED)) < self.clock.now_millis();
-                        (long_ago || self.is_impossible(&found)) && !self.is_valid(tenant, term, &found)
-                    }
-                },
-            };
-            if expired {
+        let (expired, left): (Vec<_>, Vec<_>) =
+            self.listed_terms(tenant).await?.into_iter().partition(|listed| self.may_be_deleted(tenant, listed));
+        stream::iter(expired)
+            .map(|ListedTerm { object, .. }| async move {
                 self.bucket.delete(&object.key).await?;
                 self.future_terms.lock().remove(&object.key);
-            } else {
-                left += 1;
-            }
-        }
-        Ok(left)
+                Ok::<_, Fault>(())
+            })
+            .buffer_unordered(PARALLEL_TERMS)
+            .try_collect::<()>()
+            .await?;
+        Ok(left.len())
+    }
+
+    fn may_be_deleted(&self, tenant: &TenantId, listed: &ListedTerm) -> bool {
+        let Some(found) = &listed.content else { return true };
+        let long_ago = found.expires_ms.saturating_add(millis(KEEP_EXPIRED)) < self.clock.now_millis();
+        (long_ago || self.is_impossible(found)) && !self.is_valid(tenant, listed.term, found)
     }
 
     /// Returns whether a term has not expired yet.
@@ -306,8 +329,39 @@ impl Leases {
         }
     }
 
-    async fn lease_objects(&self, tenant: &TenantId) -> Result<Vec<Object>, Fault> {
-        self.bucket.list(&folder(tenant)).try_collect().await
+    /// Returns the terms of a tenant, sorted by job and number. Reads only the objects that have changed since the last call.
+    async fn listed_terms(&self, tenant: &TenantId) -> Result<Vec<ListedTerm>, Fault> {
+        let objects: Vec<Object> = self.bucket.list(&folder(tenant)).try_collect().await?;
+        let found: Vec<Option<ListedTerm>> = stream::iter(objects)
+            .map(|object| self.listed_term(tenant, object))
+            .buffered(PARALLEL_TERMS)
+            .try_collect()
+            .await?;
+        let mut listed: Vec<ListedTerm> = found.into_iter().flatten().collect();
+        listed.sort_by_key(|listed| (listed.job, listed.term));
+        let mut cached = self.cached_terms.lock();
+        cached.remove(tenant);
+        if cached.values().map(HashMap::len).sum::<usize>() + listed.len() > MAX_CACHED_TERMS {
+            cached.clear();
+        }
+        let readable = listed.iter().filter(|listed| listed.content.is_some()).take(MAX_CACHED_TERMS);
+        let by_key: HashMap<_, _> = readable.map(|listed| (listed.object.key.clone(), listed.clone())).collect();
+        if !by_key.is_empty() {
+            cached.insert(tenant.clone(), by_key);
+        }
+        Ok(listed)
+    }
+
+    /// Returns `None` if the object is not a term.
+    async fn listed_term(&self, tenant: &TenantId, object: Object) -> Result<Option<ListedTerm>, Fault> {
+        let Some((job, term)) = parse(&object.key) else { return Ok(None) };
+        let cached = self.cached_terms.lock().get(tenant).and_then(|terms| terms.get(&object.key)).cloned();
+        // A released term can be created again.
+        if let Some(same) = cached.filter(|cached| cached.object == object) {
+            return Ok(Some(same));
+        }
+        let content = self.term(tenant, job, term).await?.map(Arc::new);
+        Ok(Some(ListedTerm { object, job, term, content }))
     }
 
     fn lease_failed(&self, tenant: &TenantId, fault: &Fault) {
@@ -317,13 +371,4 @@ impl Leases {
         );
         self.metrics.lease_failures_total.with([tenant.as_str()]).inc();
     }
-}
-
-fn last_terms(objects: &[Object]) -> BTreeMap<Ulid, u64> {
-    let mut last: BTreeMap<Ulid, u64> = BTreeMap::new();
-    for (job, term) in objects.iter().filter_map(|object| parse(&object.key)) {
-        let known = last.entry(job).or_default();
-        *known = term.max(*known);
-    }
-    last
 }

@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use flamestore_block::meta::meta_key;
 use flamestore_block::{Meta, Ulid};
 use flamestore_index::snapshot::KEEP_LOST_MS;
-use flamestore_index::{Index, Quarantined, Snapshot, View};
+use flamestore_index::{Index, Lost, Quarantined, Snapshot, View};
 use flamestore_model::{Fault, TenantId};
 use futures::{StreamExt, TryStreamExt};
 
@@ -48,24 +48,16 @@ impl Compactor {
         let now_ms = self.admin.deletion_clock.now_millis();
         let verdicts = self.verdicts(index, view, now_ms).await?;
         let mut restored = Vec::new();
-        for meta in &view.returned {
-            if matches!(self.presence(index.tenant(), meta).await?, Presence::Complete) {
-                restored.push(meta.clone());
+        for (meta, presence) in self.presences(index.tenant(), view.returned.clone()).await? {
+            if matches!(presence, Presence::Complete) {
+                restored.push(meta);
             }
         }
-        let old = |lost: &&flamestore_index::Lost| {
-            lost.lost_ms < now_ms - KEEP_LOST_MS && restored.iter().all(|meta| meta.ulid != lost.ulid)
-        };
-        let mut forgotten = BTreeSet::new();
-        let mut last = Ok(());
-        for lost in view.snapshot.lost.iter().filter(old) {
-            // The objects are deleted before the index entry, because the entry keeps the rest of the block from
-            // becoming live.
-            match self.delete_block(index.tenant(), lost.ulid).await {
-                Ok(()) => _ = forgotten.insert(lost.ulid),
-                Err(fault) => last = Err(fault),
-            }
-        }
+        let restored_ids: BTreeSet<Ulid> = restored.iter().map(|meta| meta.ulid).collect();
+        let is_old = |lost: &&Lost| lost.lost_ms < now_ms - KEEP_LOST_MS && !restored_ids.contains(&lost.ulid);
+        let old = view.snapshot.lost.iter().filter(is_old).map(|lost| lost.ulid).collect();
+        // The objects are deleted before the index entry, because the entry keeps the rest of the block from becoming live.
+        let (forgotten, last) = self.delete_blocks(index.tenant(), old).await;
         if verdicts.is_empty() && restored.is_empty() && forgotten.is_empty() {
             return last;
         }
@@ -102,14 +94,7 @@ impl Compactor {
         let mut to_check = self.take_missed(tenant);
         to_check.extend(known.keys().copied().chain(view.missing.iter().map(|meta| meta.ulid)));
         let to_check: Vec<Meta> = view.listed().filter(|meta| to_check.contains(&meta.ulid)).cloned().collect();
-        let found: Vec<(Meta, Presence)> = futures::stream::iter(to_check)
-            .map(|meta| async move {
-                let presence = self.presence(tenant, &meta).await?;
-                Ok::<_, Fault>((meta, presence))
-            })
-            .buffered(self.config.admin.max_parallel_metas.max(1))
-            .try_collect()
-            .await?;
+        let found = self.presences(tenant, to_check).await?;
         let mut verdicts = BTreeMap::new();
         for (meta, presence) in found {
             let known = known.get(&meta.ulid);
@@ -151,8 +136,8 @@ impl Compactor {
         fault: Fault,
     ) -> Result<(), Fault> {
         let mut missing = Vec::new();
-        for meta in sources {
-            if let Presence::ObjectMissing(key) = self.presence(index.tenant(), meta).await? {
+        for (meta, presence) in self.presences(index.tenant(), sources.to_vec()).await? {
+            if let Presence::ObjectMissing(key) = presence {
                 missing.push((meta, missing_message(&key)));
             }
         }
@@ -174,6 +159,17 @@ impl Compactor {
             log_verdict(index.tenant(), meta.ulid, &Verdict::Missing { fault, since_ms: now_ms, times: 1 });
         }
         Ok(())
+    }
+
+    async fn presences(&self, tenant: &TenantId, blocks: Vec<Meta>) -> Result<Vec<(Meta, Presence)>, Fault> {
+        futures::stream::iter(blocks)
+            .map(|meta| async move {
+                let presence = self.presence(tenant, &meta).await?;
+                Ok((meta, presence))
+            })
+            .buffered(self.config.admin.max_parallel_metas.max(1))
+            .try_collect()
+            .await
     }
 
     /// Checks each object that is needed to read the block. Any other response than "exists" or "not found" is an

@@ -1,4 +1,4 @@
-//! HTTP API for operators. `/api/v1/blocks` lists blocks, `/api/v1/retention/plan` lists the next deletions,
+//! HTTP API for operators. `/api/v1/retention/plan` lists the next deletions,
 //! `/api/v1/delete` deletes profiles, and `/api/v1/tenants` removes tenants.
 
 use std::collections::BTreeSet;
@@ -12,19 +12,19 @@ use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
 use flamestore_block::{Meta, Ulid};
 use flamestore_compaction::expired;
-use flamestore_index::{Dead, Lost, Snapshot};
+use flamestore_index::{Dead, Snapshot};
 use flamestore_model::{Fault, Kind, TenantId, time_text};
 use flamestore_rpc::{Access, AuditDetail, HttpRoutes, Tenants, plain_response};
 use serde::{Deserialize, Serialize};
 
 use crate::admin::Admin;
-use crate::losses;
+use crate::{blocks, losses};
 
 impl Admin {
     /// The routes. They require the tenant that the rpc layer reads from the request.
     pub fn routes(self: Arc<Self>) -> HttpRoutes {
         HttpRoutes::new()
-            .get("/api/v1/blocks", Access::Read, blocks)
+            .get("/api/v1/blocks", Access::Read, blocks::list)
             .post("/api/v1/blocks/{id}/release", Access::Manage, release)
             .get("/api/v1/losses", Access::Read, losses::list)
             .post("/api/v1/losses/accept", Access::Manage, losses::accept)
@@ -36,43 +36,6 @@ impl Admin {
             .post("/api/v1/tenants/{tenant}/remove", Access::Admin, remove_tenant)
             .with_state(self)
     }
-}
-
-/// A block of the tenant. Times are Unix milliseconds.
-#[derive(Debug, Serialize)]
-#[serde(rename_all = "camelCase")]
-struct BlockRow {
-    block: String,
-    /// The version of its format.
-    version: u32,
-    level: u32,
-    min_time_ms: i64,
-    max_time_ms: i64,
-    services: Vec<String>,
-    series: u64,
-    profiles: u64,
-    samples: u64,
-    bytes: u64,
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    sources: Vec<String>,
-    /// The reason why compaction skips the block.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    quarantined: Option<String>,
-}
-
-/// A block with missing objects. Times are Unix milliseconds.
-#[derive(Debug, Serialize)]
-#[serde(rename_all = "camelCase")]
-struct LostRow {
-    block: String,
-    lost_at_ms: i64,
-    /// Description of the missing objects.
-    why: String,
-    level: u32,
-    min_time_ms: i64,
-    max_time_ms: i64,
-    profiles: u64,
-    bytes: u64,
 }
 
 /// A block that will be deleted.
@@ -115,22 +78,6 @@ struct Plan {
 
 /// Maximum number of future deletions in the retention plan.
 const MAX_NEXT: usize = 100;
-
-async fn blocks(State(admin): State<Arc<Admin>>, tenants: Tenants) -> Response {
-    let found = async {
-        let tenant = tenants.single()?;
-        let view = admin.view(&admin.index(tenant)).await?;
-        // The snapshot includes missing blocks.
-        let blocks = admin.with_details(tenant, &view.snapshot.blocks).await?;
-        let listed: Vec<_> = blocks.iter().map(|meta| row(meta, &view.snapshot)).collect();
-        let lost: Vec<_> = view.snapshot.lost.iter().map(lost_row).collect();
-        Ok::<_, Fault>(serde_json::json!({ "blocks": listed, "lost": lost }))
-    };
-    match found.await {
-        Ok(rows) => Json(rows).into_response(),
-        Err(fault) => plain_response(fault).into_response(),
-    }
-}
 
 async fn release(State(admin): State<Arc<Admin>>, tenants: Tenants, Path(id): Path<String>) -> Response {
     match async { admin.release_block(tenants.single()?, &id).await }.await {
@@ -249,36 +196,6 @@ async fn deletion(State(admin): State<Arc<Admin>>, tenants: Tenants, Path(id): P
     }
 }
 
-fn row(meta: &Meta, snapshot: &Snapshot) -> BlockRow {
-    BlockRow {
-        block: meta.ulid.to_string(),
-        version: meta.version,
-        level: meta.level,
-        min_time_ms: meta.min_time_nanos / 1_000_000,
-        max_time_ms: meta.max_time_nanos / 1_000_000,
-        services: meta.datasets.iter().map(|d| d.service_name.clone()).collect(),
-        series: meta.stats.series,
-        profiles: meta.stats.profiles,
-        samples: meta.stats.samples,
-        bytes: meta.stats.bytes,
-        sources: meta.sources.iter().map(ToString::to_string).collect(),
-        quarantined: snapshot.quarantined.iter().find(|q| q.ulid == meta.ulid).map(|q| q.fault.clone()),
-    }
-}
-
-fn lost_row(lost: &Lost) -> LostRow {
-    LostRow {
-        block: lost.ulid.to_string(),
-        lost_at_ms: lost.lost_ms,
-        why: lost.fault.clone(),
-        level: lost.level,
-        min_time_ms: lost.min_time_nanos / 1_000_000,
-        max_time_ms: lost.max_time_nanos / 1_000_000,
-        profiles: lost.profiles,
-        bytes: lost.bytes,
-    }
-}
-
 async fn retention_plan(State(admin): State<Arc<Admin>>, tenants: Tenants) -> Response {
     let planned = async { admin.retention_plan(tenants.single()?).await };
     match planned.await {
@@ -310,12 +227,12 @@ impl Admin {
     }
 
     async fn retention_plan(&self, tenant: &TenantId) -> Result<Plan, Fault> {
-        let view = self.view(&self.index(tenant)).await?;
+        let snapshot = self.snapshot(tenant).await?;
         let limits = self.parts.overrides.of(tenant);
         let rules = self.rules(&limits);
         let now_ms = self.parts.clock.now_millis();
         let delay = millis(self.config.deletion_delay);
-        let listed = &view.snapshot.blocks;
+        let listed = &snapshot.blocks;
         let due = expired(listed, &rules);
         let due_ids: BTreeSet<Ulid> = due.iter().map(|g| g.ulid).collect();
         let retention = limits.retention();
@@ -361,7 +278,7 @@ impl Admin {
                     deleted_at_ms: now_ms.saturating_add(delay),
                 })
                 .collect(),
-            marked: view.snapshot.dead.iter().map(marked).collect(),
+            marked: snapshot.dead.iter().map(marked).collect(),
             next: next.into_iter().flatten().collect(),
         })
     }

@@ -3,6 +3,7 @@
 //! Query-frontends and compactors both use it. This crate does not merge blocks or delete their objects.
 
 mod admin;
+mod blocks;
 pub mod delete;
 pub mod deletion_clock;
 mod history;
@@ -13,3 +14,4 @@ pub mod receipt;
 mod remove;
 
 pub use admin::{Admin, AdminConfig, AdminObserver, AdminParts, DeletionPeers};
+pub use blocks::BlockList;

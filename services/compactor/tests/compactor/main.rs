@@ -1,6 +1,7 @@
 //! Tests of the compactor with a real store and a bucket with injected faults.
 
 mod call_order;
+mod cleanup;
 mod clock_jumps;
 mod conservation;
 mod cost_reads;

@@ -16,6 +16,12 @@ export interface Block {
   quarantined: string;
 }
 
+export interface StoredBlocks {
+  newest: Block[];
+  /** The sums of all blocks. */
+  total: { blocks: number; profiles: number; bytes: number };
+}
+
 export interface Going {
   id: string;
   why: string;
@@ -100,6 +106,14 @@ function going(value: unknown): Going {
   };
 }
 
+function sums(blocks: Block[]): StoredBlocks['total'] {
+  return {
+    blocks: blocks.length,
+    profiles: blocks.reduce((sum, block) => sum + block.profiles, 0),
+    bytes: blocks.reduce((sum, block) => sum + block.bytes, 0),
+  };
+}
+
 /** The share that each member has of a ring. */
 function shares(answer: unknown): Map<string, number> {
   return new Map(list(fields(answer).shards, fields).map(({ id, share }) => [string(id), number(share)]));
@@ -177,10 +191,10 @@ export class Status {
     ]);
   }
 
-  async blocks(signal?: AbortSignal): Promise<Block[] | null> {
-    const answer = await optional(this.client.json('api/v1/blocks', signal));
+  async blocks(limit: number, signal?: AbortSignal): Promise<StoredBlocks | null> {
+    const answer = await optional(this.client.json(`api/v1/blocks?limit=${limit}`, signal));
     if (answer === null) return null;
-    return list(fields(answer).blocks, (one) => {
+    const listed = list(fields(answer).blocks, (one) => {
       const b = fields(one);
       return {
         id: string(b.block),
@@ -193,6 +207,12 @@ export class Status {
         quarantined: string(b.quarantined),
       };
     });
+    // A server of version 0.7 ignores the limit, and returns all blocks without their sums.
+    const total = fields(fields(answer).total ?? sums(listed));
+    return {
+      newest: listed.sort((a, b) => b.until - a.until).slice(0, limit),
+      total: { blocks: number(total.blocks), profiles: number(total.profiles), bytes: number(total.bytes) },
+    };
   }
 
   async retention(signal?: AbortSignal): Promise<Retention | null> {

@@ -1,6 +1,6 @@
 import { useEffect, useMemo } from 'preact/hooks';
 import { has, type Sample } from '../api/metrics';
-import { type Block, type Going, type Retention, Status } from '../api/status';
+import { type Going, type Retention, Status, type StoredBlocks } from '../api/status';
 import { Card, Facts, Table } from '../components/facts';
 import { Losses } from '../components/losses';
 import { Members } from '../components/members';
@@ -19,6 +19,7 @@ import { client, may, severalTenants, tenant, tenantAllowed, utc } from '../stat
 import { refresh } from '../state/time';
 
 const LOOK_AGAIN_MS = 10_000;
+const NEWEST_BLOCKS = 50;
 
 function GoingTable({ title, rows }: { title: string; rows: readonly Going[] }) {
   if (rows.length === 0) return null;
@@ -45,24 +46,24 @@ function NoCompactor() {
   return <p class="quiet">Only processes with the role compactor know this: open the page there.</p>;
 }
 
-function Blocks({ of }: { of: Loaded<Block[] | null> }) {
+function Blocks({ of }: { of: Loaded<StoredBlocks | null> }) {
   const who = tenant.value;
   return (
     <Card title={`Stored blocks${who ? ` of ${who}` : ''}`} wide>
       <Answer of={of}>
-        {(all) =>
-          all === null ? (
+        {(stored) =>
+          stored === null ? (
             <NoCompactor />
           ) : (
             <>
               <Facts
                 of={[
-                  ['Blocks', formatCount(all.length)],
-                  ['Size', formatBytes(all.reduce((bytes, b) => bytes + b.bytes, 0))],
-                  ['Profiles', formatCount(all.reduce((n, b) => n + b.profiles, 0))],
+                  ['Blocks', formatCount(stored.total.blocks)],
+                  ['Size', formatBytes(stored.total.bytes)],
+                  ['Profiles', formatCount(stored.total.profiles)],
                 ]}
               />
-              {all.length === 0 ? (
+              {stored.newest.length === 0 ? (
                 <p class="quiet">
                   Profiles are written to blocks every few minutes; until then they are in memory and in the write-ahead
                   log.
@@ -71,20 +72,21 @@ function Blocks({ of }: { of: Loaded<Block[] | null> }) {
                 <Table
                   caption="Blocks, the newest first"
                   head={['Block', `From (${zoneName(utc.value)})`, 'Until', 'Level', 'Services', 'Profiles', 'Size']}
-                  rows={[...all]
-                    .sort((a, b) => b.until - a.until)
-                    .map((b) => [
-                      <code key="id">{b.id}</code>,
-                      formatMoment(b.from, utc.value),
-                      formatMoment(b.until, utc.value),
-                      b.quarantined ? `${b.level}, set aside: ${b.quarantined}` : String(b.level),
-                      b.services.length > 3
-                        ? `${b.services.slice(0, 3).join(', ')} and ${b.services.length - 3} more`
-                        : b.services.join(', '),
-                      formatCount(b.profiles),
-                      formatBytes(b.bytes),
-                    ])}
+                  rows={stored.newest.map((b) => [
+                    <code key="id">{b.id}</code>,
+                    formatMoment(b.from, utc.value),
+                    formatMoment(b.until, utc.value),
+                    b.quarantined ? `${b.level}, set aside: ${b.quarantined}` : String(b.level),
+                    b.services.length > 3
+                      ? `${b.services.slice(0, 3).join(', ')} and ${b.services.length - 3} more`
+                      : b.services.join(', '),
+                    formatCount(b.profiles),
+                    formatBytes(b.bytes),
+                  ])}
                 />
+              )}
+              {stored.total.blocks > stored.newest.length && (
+                <p class="quiet pad">{stored.total.blocks - stored.newest.length} more.</p>
               )}
             </>
           )
@@ -137,7 +139,7 @@ export function StatusPage() {
   const reading = useLoad(may('monitor') ? 'metrics' : undefined, (signal) => status.metrics(signal));
   const settings = useLoad(may('admin') ? 'settings' : undefined, (signal) => status.changedSettings(signal));
   const limits = useLoad(reader ? `${who} limits` : undefined, (signal) => status.limits(signal));
-  const blocks = useLoad(reader ? `${who} blocks` : undefined, (signal) => status.blocks(signal));
+  const blocks = useLoad(reader ? `${who} blocks` : undefined, (signal) => status.blocks(NEWEST_BLOCKS, signal));
   const retention = useLoad(reader ? `${who} retention` : undefined, (signal) => status.retention(signal));
   const intake = useLoad(may('reader') ? 'targets' : undefined, (signal) => status.targets(signal)).data;
   const monitor = may('monitor') && reading.data !== null;
