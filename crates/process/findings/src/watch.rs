@@ -8,6 +8,7 @@ mod demo;
 mod evaluate;
 mod gauges;
 mod routes;
+mod screens;
 mod state;
 mod subject_key;
 
@@ -16,6 +17,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use flamestore_analysis::Queriers;
+use flamestore_memory::Reservation;
 use flamestore_model::{Fault, TenantId};
 use flamestore_objstore::Bucket;
 use flamestore_objstore::document::{Document, EditLocks, settings_folder};
@@ -28,20 +30,16 @@ use crate::tenant_job::{self, TenantJob};
 pub use advice::MAX_SERVICES_WITHOUT_STORED_ADVICE;
 use alerts::Alertmanagers;
 pub use demo::DEMO_LABEL;
-use evaluate::{Evaluation, Screens};
+use evaluate::Evaluation;
 use gauges::Gauges;
 pub use routes::routes;
 pub(crate) use routes::stored_findings;
+use screens::{Screens, budgeted_bytes, max_screens};
 pub(crate) use state::apply_acceptance;
 use state::{AlsoAlerting, Findings, Observation, Tracked};
 
 /// Maximum interval at which alerts are sent again.
 const RESEND_EVERY: Duration = Duration::from_secs(60);
-/// The memory of a watched profile type of a service.
-const SCREEN_BYTES: usize = 3 << 10;
-/// All screens may use one part in this many of the memory of the process, and at least `MIN_SCREENS`.
-const MEMORY_SHARE: usize = 16;
-const MIN_SCREENS: usize = 12_000;
 
 pub struct Watch {
     context: Arc<Context>,
@@ -50,6 +48,7 @@ pub struct Watch {
     locks: EditLocks,
     alertmanagers: Alertmanagers,
     screens: Mutex<BTreeMap<TenantId, Screens>>,
+    screens_memory: Mutex<Reservation>,
     /// The last known alerts, one for each incident, for the tenants of this process. They are reported while the bucket fails, too.
     known: Mutex<BTreeMap<TenantId, Arc<[Tracked]>>>,
     changed: Notify,
@@ -66,6 +65,7 @@ impl Watch {
             locks: EditLocks::default(),
             alertmanagers: Alertmanagers::new(&context.config, &context.outbound)?,
             screens: Mutex::default(),
+            screens_memory: Mutex::new(context.memory.budget.empty()),
             known: Mutex::default(),
             changed: Notify::new(),
             context,
@@ -82,6 +82,15 @@ impl Watch {
 
     fn document<'a>(&'a self, tenant: &'a TenantId) -> Document<'a> {
         document(&self.bucket, &self.locks, tenant)
+    }
+
+    fn count_screens(&self) -> usize {
+        self.screens.lock().values().map(Screens::len).sum()
+    }
+
+    fn update_screens_memory(&self) {
+        let bytes = budgeted_bytes(self.count_screens());
+        self.screens_memory.lock().set(bytes);
     }
 
     fn also_alerting(&self) -> AlsoAlerting {
@@ -181,17 +190,16 @@ impl TenantJob for Watch {
 
     async fn run(&self, tenant: &TenantId) -> Result<(), Fault> {
         let mut screens = self.screens.lock().remove(tenant).unwrap_or_default();
-        let of_others: usize = self.screens.lock().values().map(Screens::len).sum();
-        let of_process = (self.context.memory.budget.whole_bytes() / MEMORY_SHARE / SCREEN_BYTES).max(MIN_SCREENS);
-        // A quarter stays free for the next tenant.
-        let max_screens = of_process.saturating_sub(of_others) / 4 * 3;
+        let max_screens = max_screens(self.context.memory.budget.whole_bytes(), self.count_screens());
         let result = self.evaluate(tenant, &mut screens, max_screens).await;
         self.screens.lock().insert(tenant.clone(), screens);
+        self.update_screens_memory();
         result.and(self.forget_empty_demo(tenant).await)
     }
 
     fn keep_only(&self, owned: &BTreeSet<TenantId>) {
         self.screens.lock().retain(|tenant, _| owned.contains(tenant));
+        self.update_screens_memory();
         self.known.lock().retain(|tenant, _| owned.contains(tenant));
     }
 }

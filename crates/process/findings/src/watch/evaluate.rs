@@ -3,16 +3,16 @@
 //! A service is watched while it has profiles in the last [`RECENT_MS`]. A finding that rechecks cannot decide is analysed
 //! that often. The work runs in waves of one request for each querier.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use flamestore_analysis::regressions::{
-    AnalyseRequest, Candidate, RECENT_MS, RecheckRequest, RegressionRequest, ScreenOutcome, ScreenRequest, ScreenState,
-    Subject,
+    AnalyseRequest, Candidate, RECENT_MS, RecheckRequest, RegressionRequest, ScreenOutcome, ScreenRequest, Subject,
 };
 use flamestore_analysis::{Caller, Queriers};
 use flamestore_detect::{BASELINE_MS, PreCheck, Recheck};
+use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Completeness, Fault, FaultId, Matcher, Missing, QuantityKind, Selector, TenantId};
 use flamestore_report::current::WatchedServices;
 use flamestore_report::regressions::is_lock_time;
@@ -21,8 +21,9 @@ use flamestore_tasks::Pacing;
 use futures::future::join_all;
 
 use super::demo::DEMO_LABEL;
+use super::screens::{Due, Screened, Screens};
 use super::state::{Observation, Tracked, has_ended};
-use super::subject_key::SubjectKey;
+use super::subject_key::{SubjectId, SubjectKey, Subjects, by_key};
 use crate::link::link;
 use crate::metrics::RegressionMetrics;
 
@@ -44,39 +45,6 @@ const MAX_NAMED_SERVICES: usize = 20;
 
 type Batch<'a> = &'a [(&'a SubjectKey, &'a Subject)];
 
-/// The screens of a tenant. They are only in memory: a new owner analyses each service's history once instead.
-pub(super) type Screens = BTreeMap<SubjectKey, Screened>;
-
-#[derive(Default)]
-pub(super) struct Screened {
-    state: ScreenState,
-    due: Option<Due>,
-    added_ms: i64,
-    analysed_ms: i64,
-    /// The time from which the service has a baseline. `None` if it has one, but was not analysed yet.
-    judged_from_ms: Option<i64>,
-}
-
-/// The reason for a full analysis, the most urgent first.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Due {
-    Suspect,
-    /// The service has a history from before its screen, or a finding that rechecks cannot decide.
-    CatchUp,
-    /// The last analysis failed or had partial data.
-    Retry,
-}
-
-impl Due {
-    fn label(self) -> &'static str {
-        match self {
-            Due::Suspect => "suspect",
-            Due::CatchUp => "catch_up",
-            Due::Retry => "retry",
-        }
-    }
-}
-
 pub(super) struct Evaluation<'a> {
     context: &'a Context,
     queriers: &'a Arc<dyn Queriers>,
@@ -85,9 +53,9 @@ pub(super) struct Evaluation<'a> {
     until_ms: i64,
     pacing: Pacing,
     pause_left: Duration,
-    analysed: BTreeSet<SubjectKey>,
+    analysed: Vec<SubjectKey>,
     /// The subjects that only have notices. They get the room that is left, and their failures raise no alert.
-    further_measures: BTreeSet<SubjectKey>,
+    further_measures: BTreeSet<SubjectId>,
     pub observations: Vec<Observation>,
     /// The services with recent profiles. `None` if some may be missing.
     pub services: Option<BTreeSet<String>>,
@@ -129,14 +97,17 @@ impl<'a> Evaluation<'a> {
         max_screens: usize,
         known: &[Tracked],
     ) -> Result<(), Fault> {
-        let (subjects, is_partial) = self.subjects(self.until_ms - RECENT_MS, self.until_ms).await?;
+        let (subjects, is_partial) =
+            self.subjects(RegressionRequest::everything(self.until_ms - RECENT_MS, self.until_ms)).await?;
         self.further_measures =
-            subjects.iter().filter(|(_, it)| it.is_further_measure).map(|(key, _)| key.clone()).collect();
-        screens.retain(|key, _| is_partial || subjects.contains_key(key));
-        self.notice_baselines(screens).await;
+            subjects.iter().filter(|(_, it)| it.is_further_measure).map(|(key, _)| key.id()).collect();
+        if !is_partial {
+            screens.keep_only(&subjects);
+        }
+        self.notice_baselines(screens, &subjects).await;
         self.add_screens(screens, max_screens, &subjects).await;
         self.analyse_relabelled_soon(screens, &subjects);
-        let mut watched: Vec<_> = subjects.iter().filter(|(key, _)| screens.contains_key(*key)).collect();
+        let mut watched: Vec<_> = subjects.iter().filter(|(key, _)| screens.contains(key)).collect();
         watched.sort_by_key(|(key, _)| &key.profile_type);
         let queriers = self.queriers.processes();
         let of_types = watched.chunk_by(|a, b| a.1.profile_type == b.1.profile_type);
@@ -146,24 +117,23 @@ impl<'a> Evaluation<'a> {
             let wave = batches.split_off(batches.len().saturating_sub(queriers));
             batches.extend(self.screen(wave, screens).await);
         }
-        for tracked in known {
-            let key = SubjectKey::of_finding(&tracked.regression, &subjects);
-            if let Some(screened) = screens.get_mut(&key)
+        let known_by_key =
+            Vec::from_iter(known.iter().map(|it| (SubjectKey::of_finding(&it.regression, &subjects), it)));
+        for (key, tracked) in &known_by_key {
+            if let Some(screened) = screens.get_mut(key)
                 && tracked.is_open()
                 && tracked.confirmed_at_ms.max(screened.analysed_ms) < self.until_ms - RECENT_MS
             {
                 screened.due.get_or_insert(Due::CatchUp);
             }
-            let observed = match subjects.get(&key) {
-                Some(subject) if tracked.is_open() => self.recheck(subject, tracked).await,
-                Some(_) => continue,
-                None if !is_partial && self.has_lost_deployment(&key, tracked, &subjects) => {
-                    Ok(Some(Observation::Rechecked { id: tracked.regression.id.clone(), result: Recheck::Ended }))
-                }
-                None => self.check_for_deletion(&key, tracked).await,
-            };
-            let observation = self.note(&key, observed).flatten();
-            self.observations.extend(observation);
+        }
+        for wave in known_by_key.chunks(queriers) {
+            let calls: Vec<_> =
+                wave.iter().map(|(key, tracked)| self.observe(key, tracked, &subjects, is_partial)).collect();
+            for ((key, _), observed) in wave.iter().zip(join_all(calls).await) {
+                let observation = self.note(key, observed).flatten();
+                self.observations.extend(observation);
+            }
         }
         self.analyse_due(screens, &subjects).await;
         if !is_partial {
@@ -173,10 +143,29 @@ impl<'a> Evaluation<'a> {
         Ok(())
     }
 
+    /// Returns what has become of a stored finding.
+    async fn observe(
+        &self,
+        key: &SubjectKey,
+        tracked: &Tracked,
+        subjects: &Subjects,
+        is_partial: bool,
+    ) -> Result<Option<Observation>, Fault> {
+        match subjects.get(key) {
+            Some(subject) if tracked.is_open() => self.recheck(subject, tracked).await,
+            Some(_) => Ok(None),
+            None if !is_partial && self.has_lost_deployment(key, tracked, subjects) => {
+                Ok(Some(Observation::Rechecked { id: tracked.regression.id.clone(), result: Recheck::Ended }))
+            }
+            None => self.check_for_deletion(key, tracked).await,
+        }
+    }
+
     /// The series from before a new label are a subject for [`RECENT_MS`]. Only an analysis can tell that they are a baseline.
-    fn analyse_relabelled_soon(&self, screens: &mut Screens, subjects: &BTreeMap<SubjectKey, Subject>) {
-        for (key, screened) in screens {
-            if screened.added_ms > self.until_ms - RECENT_MS
+    fn analyse_relabelled_soon(&self, screens: &mut Screens, subjects: &Subjects) {
+        for key in subjects.keys() {
+            if let Some(screened) = screens.get_mut(key)
+                && screened.added_ms > self.until_ms - RECENT_MS
                 && screened.analysed_ms <= self.until_ms - RELABELLED_INTERVAL_MS
                 && key.may_be_relabelled(subjects)
             {
@@ -187,12 +176,7 @@ impl<'a> Evaluation<'a> {
 
     /// Returns whether the program of an open finding runs on, but not in its deployment, as after a preview was removed. That
     /// also ends a finding of version 0.7 that no analysis of a deployment has confirmed.
-    fn has_lost_deployment(
-        &self,
-        key: &SubjectKey,
-        tracked: &Tracked,
-        subjects: &BTreeMap<SubjectKey, Subject>,
-    ) -> bool {
+    fn has_lost_deployment(&self, key: &SubjectKey, tracked: &Tracked, subjects: &Subjects) -> bool {
         tracked.is_open()
             && tracked.confirmed_at_ms < self.until_ms - RECENT_MS
             && key.deployments(subjects).next().is_some()
@@ -200,12 +184,7 @@ impl<'a> Evaluation<'a> {
 
     /// A service is judged if it has a regression, or if one of its rates has a baseline and enough samples. Levels, locks and
     /// further measures count only for a service without other rates.
-    fn watched(
-        &self,
-        screens: &Screens,
-        subjects: &BTreeMap<SubjectKey, Subject>,
-        known: &[Tracked],
-    ) -> WatchedServices {
+    fn watched(&self, screens: &Screens, subjects: &Subjects, known: &[Tracked]) -> WatchedServices {
         let is_rate = |subject: &Subject| {
             let is_main = !subject.is_further_measure && !is_lock_time(&subject.profile_type);
             is_main && QuantityKind::of(&subject.profile_type) == QuantityKind::Rate
@@ -238,27 +217,33 @@ impl<'a> Evaluation<'a> {
 
     /// Clears `due`. Until the results are in the bucket, the next evaluation repeats the analyses.
     pub(super) fn mark_as_saved(&self, screens: &mut Screens) {
-        screens
-            .iter_mut()
-            .filter(|(key, _)| self.analysed.contains(*key))
-            .for_each(|(_, screened)| screened.due = None);
+        for key in &self.analysed {
+            if let Some(screened) = screens.get_mut(key) {
+                screened.due = None;
+            }
+        }
     }
 
-    async fn analyse_due(&mut self, screens: &mut Screens, subjects: &BTreeMap<SubjectKey, Subject>) {
+    async fn analyse_due(&mut self, screens: &mut Screens, subjects: &Subjects) {
         let mut due: Vec<(Due, &SubjectKey, &Subject)> =
             subjects.iter().filter_map(|(key, subject)| Some((screens.get(key)?.due?, key, subject))).collect();
         due.sort_by_key(|(reason, key, subject)| (subject.is_further_measure, *reason, *key));
         let clock = &self.context.clock;
         let mut catching_up = Duration::ZERO;
-        for wave in due.chunks(self.queriers.processes()) {
-            if catching_up > self.interval / CATCH_UP_DIVISOR {
+        let mut due = due.into_iter();
+        loop {
+            // A large fleet catches up for hours after a start, which must not delay its notices.
+            let may_catch_up = catching_up <= self.interval / CATCH_UP_DIVISOR;
+            let allowed = due.by_ref().filter(|(reason, ..)| may_catch_up || *reason == Due::Suspect);
+            let wave: Vec<_> = allowed.take(self.queriers.processes()).collect();
+            if wave.is_empty() {
                 return;
             }
             self.pacing.pause(&mut self.pause_left).await;
             let started = clock.monotonic_nanos();
             let analyses: Vec<_> = wave.iter().map(|(reason, _, subject)| self.analyse(*reason, subject)).collect();
             for ((_, key, _), analysis) in wave.iter().zip(join_all(analyses).await) {
-                let Some(screened) = screens.get_mut(*key) else { continue };
+                let Some(screened) = screens.get_mut(key) else { continue };
                 let is_too_large = analysis.as_ref().is_err_and(|fault| fault.id == FaultId::MergeTooLarge);
                 let candidates = self.note(key, analysis).flatten();
                 if let Some(found) = &candidates
@@ -268,7 +253,7 @@ impl<'a> Evaluation<'a> {
                 }
                 if candidates.is_some() || is_too_large {
                     self.observations.extend(candidates.map(Observation::Analysis));
-                    self.analysed.insert((*key).clone());
+                    self.analysed.push((*key).clone());
                     screened.analysed_ms = self.until_ms;
                 } else {
                     screened.due = Some(Due::Retry);
@@ -283,7 +268,7 @@ impl<'a> Evaluation<'a> {
     fn note<T>(&mut self, key: &SubjectKey, result: Result<T, Fault>) -> Option<T> {
         let keep = |fault: Fault| {
             let fault = fault.at(format_args!("{} ({})", key.service, key.profile_type));
-            if self.further_measures.contains(key) {
+            if self.further_measures.contains(&key.id()) {
                 tracing::warn!(tenant = %self.tenant, %fault, "cannot look for notices");
             } else {
                 self.failure.get_or_insert(fault);
@@ -297,27 +282,27 @@ impl<'a> Evaluation<'a> {
         Caller::in_background(self.queriers.clone(), self.tenant)
     }
 
-    /// Returns the subjects with profiles in a range, and whether some may be missing.
-    async fn subjects(&self, from_ms: i64, until_ms: i64) -> Result<(BTreeMap<SubjectKey, Subject>, bool), Fault> {
+    /// Returns the subjects that have profiles, and whether some may be missing.
+    async fn subjects(&self, mut request: RegressionRequest) -> Result<(Subjects, bool), Fault> {
         let caller = self.caller();
-        let mut request = RegressionRequest::everything(from_ms, until_ms);
         request.selector.matchers.push(Matcher::equal(DEMO_LABEL, ""));
         let (found, _) = caller.subjects(&request).await?;
-        let keyed = found.into_iter().map(|subject| (SubjectKey::of_subject(&subject), subject));
-        Ok((keyed.collect(), caller.report.lacks_data()))
+        Ok((by_key(found), caller.report.lacks_data()))
     }
 
     /// Ends the wait of the services that have a baseline by now, also if older profiles were sent later. A large fleet always
     /// has new services, so this lists only as much time as the subjects of a round, and not the whole baseline.
-    async fn notice_baselines(&self, screens: &mut Screens) {
+    async fn notice_baselines(&self, screens: &mut Screens, subjects: &Subjects) {
         let waits = |screened: &Screened| screened.judged_from_ms.is_some_and(|from_ms| from_ms > self.until_ms);
-        if !screens.values().any(waits) {
+        if !subjects.keys().filter_map(|key| screens.get(key)).any(waits) {
             return;
         }
         let old_ms = self.until_ms - PreCheck::JUDGED_HISTORY_MS;
         let with_baseline = self.caller().services_between(old_ms - RECENT_MS, old_ms).await.unwrap_or_default();
-        for (key, screened) in screens {
-            if waits(screened) && with_baseline.contains(&key.service) {
+        for key in subjects.keys().filter(|key| with_baseline.contains(&key.service)) {
+            if let Some(screened) = screens.get_mut(key)
+                && waits(screened)
+            {
                 screened.judged_from_ms = None;
                 screened.due.get_or_insert(Due::CatchUp);
             }
@@ -325,16 +310,14 @@ impl<'a> Evaluation<'a> {
     }
 
     /// Adds a screen for each new subject. One with a history also needs an analysis.
-    async fn add_screens(
-        &mut self,
-        screens: &mut Screens,
-        max_screens: usize,
-        subjects: &BTreeMap<SubjectKey, Subject>,
-    ) {
-        let mut new: Vec<&SubjectKey> = subjects.keys().filter(|key| !screens.contains_key(*key)).collect();
-        let new_main = new.iter().filter(|key| !self.further_measures.contains(*key)).count();
-        let excess = (screens.len() + new_main).saturating_sub(max_screens);
-        screens.extract_if(.., |key, _| self.further_measures.contains(key)).take(excess).for_each(drop);
+    async fn add_screens(&mut self, screens: &mut Screens, max_screens: usize, subjects: &Subjects) {
+        let mut new: Vec<&SubjectKey> = subjects.keys().filter(|key| !screens.contains(key)).collect();
+        let new_main = new.iter().filter(|key| !subjects[**key].is_further_measure).count();
+        for (key, _) in subjects.iter().filter(|(_, subject)| subject.is_further_measure) {
+            if screens.len() + new_main > max_screens {
+                screens.remove(key);
+            }
+        }
         let room = max_screens.saturating_sub(screens.len());
         if new_main > room {
             let message = format!(
@@ -343,9 +326,7 @@ impl<'a> Evaluation<'a> {
             );
             self.failure.get_or_insert(Fault::unavailable(message));
         }
-        new.sort_by_cached_key(|key| {
-            (self.further_measures.contains(*key), is_lock_time(&subjects[*key].profile_type))
-        });
+        new.sort_by_cached_key(|key| (subjects[*key].is_further_measure, is_lock_time(&subjects[*key].profile_type)));
         new.truncate(room);
         if new.is_empty() {
             return;
@@ -362,8 +343,7 @@ impl<'a> Evaluation<'a> {
             let age_ms = if has_history { PreCheck::SHORT_HISTORY_MS } else { 0 };
             let judged_from_ms = (!has_baseline).then_some(self.until_ms + PreCheck::JUDGED_HISTORY_MS - age_ms);
             let due = has_history.then_some(Due::CatchUp);
-            screens
-                .insert(key.clone(), Screened { due, judged_from_ms, added_ms: self.until_ms, ..Screened::default() });
+            screens.insert(key, Screened { due, judged_from_ms, added_ms: self.until_ms, ..Screened::default() });
         }
     }
 
@@ -381,8 +361,8 @@ impl<'a> Evaluation<'a> {
         let caller = self.caller();
         let mut calls = Vec::new();
         for batch in &batches {
-            let subjects =
-                batch.iter().map(|(key, subject)| ((*subject).clone(), screens[*key].state.clone())).collect();
+            let state = |key: &SubjectKey| screens.get(key).map(|screened| screened.state.clone()).unwrap_or_default();
+            let subjects = batch.iter().map(|(key, subject)| ((*subject).clone(), state(key))).collect();
             calls.push(caller.run(ScreenRequest { subjects, until_ms: self.until_ms }));
         }
         let mut rest = Vec::new();
@@ -390,7 +370,7 @@ impl<'a> Evaluation<'a> {
             let Some(outcomes) = self.note(batch[0].0, outcomes) else { continue };
             rest.extend(batch.get(outcomes.len().max(1)..).filter(|rest| !rest.is_empty()));
             for ((key, _), outcome) in batch.iter().zip(outcomes) {
-                match (outcome, screens.get_mut(*key)) {
+                match (outcome, screens.get_mut(key)) {
                     (ScreenOutcome::Advanced { state, is_suspect }, Some(screened)) => {
                         screened.state = *state;
                         screened.due = is_suspect.then_some(Due::Suspect).or(screened.due);
@@ -430,8 +410,10 @@ impl<'a> Evaluation<'a> {
 
     /// Distinguishes a service that sends nothing at the moment from one whose profiles were deleted.
     async fn check_for_deletion(&self, key: &SubjectKey, tracked: &Tracked) -> Result<Option<Observation>, Fault> {
-        let (then, is_partial) =
-            self.subjects(tracked.confirmed_at_ms - 2 * RECENT_MS, tracked.confirmed_at_ms).await?;
+        let mut request =
+            RegressionRequest::everything(tracked.confirmed_at_ms - 2 * RECENT_MS, tracked.confirmed_at_ms);
+        request.selector.matchers.push(Matcher::equal(SERVICE_NAME, &key.service));
+        let (then, is_partial) = self.subjects(request).await?;
         // A search with a narrow selector divides a service in another way than the evaluation.
         let has_profiles =
             |other: &SubjectKey| key.covers(other) || (tracked.is_only_listed && other.service == key.service);

@@ -1,31 +1,52 @@
 //! Finds the subject of a stored finding.
 
 use std::collections::BTreeMap;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+use std::sync::Arc;
 
 use flamestore_analysis::regressions::{DeploymentKey, Subject, differ_in_missing_labels};
 use flamestore_report::regressions::Regression;
 
 /// A subject as findings name it. The order of the fields keeps the deployments of a program together.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(super) struct SubjectKey {
     pub service: String,
     container: Option<String>,
     pub profile_type: String,
     workload: Option<String>,
-    pub deployment: DeploymentKey,
+    /// The profile types of a program share it, because a map takes over 600 bytes.
+    pub deployment: Arc<DeploymentKey>,
 }
 
-type Subjects = BTreeMap<SubjectKey, Subject>;
+/// The hash of a [`SubjectKey`], whose size does not depend on the names.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct SubjectId(u64);
 
-impl SubjectKey {
-    pub(super) fn of_subject(subject: &Subject) -> Self {
-        SubjectKey {
+pub(super) type Subjects = BTreeMap<SubjectKey, Subject>;
+
+/// Takes subjects that are sorted by program.
+pub(super) fn by_key(subjects: impl IntoIterator<Item = Subject>) -> Subjects {
+    let mut deployment = Arc::new(DeploymentKey::new());
+    let mut keyed = Vec::new();
+    for subject in subjects {
+        if *deployment != subject.deployment {
+            deployment = Arc::new(subject.deployment.clone());
+        }
+        let key = SubjectKey {
             service: subject.service.clone(),
             container: subject.container_name(),
             profile_type: subject.profile_type.to_string(),
             workload: subject.workload_name(),
-            deployment: subject.deployment.clone(),
-        }
+            deployment: deployment.clone(),
+        };
+        keyed.push((key, subject));
+    }
+    Subjects::from_iter(keyed)
+}
+
+impl SubjectKey {
+    pub(super) fn id(&self) -> SubjectId {
+        SubjectId(BuildHasherDefault::<DefaultHasher>::default().hash_one(self))
     }
 
     /// A finding of version 0.4 names no workload, and one of 0.7 no deployment. If it fits several subjects, and none without
@@ -36,7 +57,7 @@ impl SubjectKey {
             container: finding.container.clone(),
             profile_type: finding.profile_type.clone(),
             workload: finding.workload.clone(),
-            deployment: finding.deployment.labels.clone(),
+            deployment: Arc::new(finding.deployment.labels.clone()),
         };
         let covered = Vec::from_iter(key.workloads(subjects).filter(|other| key.covers(other)));
         let only = if let [only] = covered[..] { Some(only) } else { None };
@@ -65,7 +86,7 @@ impl SubjectKey {
 
     /// Returns the subjects that differ at most in their workload and deployment.
     fn workloads<'a>(&self, subjects: &'a Subjects) -> impl Iterator<Item = &'a SubjectKey> {
-        let first = SubjectKey { workload: None, deployment: DeploymentKey::new(), ..self.clone() };
+        let first = SubjectKey { workload: None, deployment: Arc::default(), ..self.clone() };
         subjects.range(first..).map(|(key, _)| key).take_while(|key| self.has_type_of(key))
     }
 
@@ -96,7 +117,7 @@ mod tests {
     fn subject_of(environment: Option<&str>, running: &[&str]) -> Option<String> {
         let whole = Subject::new("shop", ProfileType::parse(CPU).unwrap());
         let all = running.iter().map(|name| Subject { deployment: in_environment(name), ..whole.clone() });
-        let subjects = Subjects::from_iter(all.map(|subject| (SubjectKey::of_subject(&subject), subject)));
+        let subjects = by_key(all);
         let deployment =
             Deployment { labels: environment.map(in_environment).unwrap_or_default(), ..Default::default() };
         let finding = Regression { service: "shop".into(), profile_type: CPU.into(), deployment, ..Default::default() };

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::function_shares::{FunctionShares, Key};
 
-/// The number of the largest functions whose shares are remembered, which keeps the state of a service at a few
+/// The number of the largest functions whose shares are remembered, which keeps the state of a profile type below two
 /// kilobytes. A smaller function is noticed when it exceeds the smallest of them. Below that, its change waits for the
 /// next full analysis.
 const MAX_FUNCTIONS: usize = 128;
@@ -20,12 +20,14 @@ pub(super) struct Usual {
     pub(super) windows_above: u8,
 }
 
-/// The stored form of a function: its hash, and the fields of its [`Usual`] in their order.
-type Packed = (u32, u16, u16, u8);
+/// The stored form of a function: its hash, and the fields of its [`Usual`] in their order. Padding would add a third.
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
+#[repr(C, packed)]
+struct Packed(u32, u16, u16, u8);
 
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(transparent)]
-pub(super) struct Remembered(Vec<Packed>);
+pub(super) struct Remembered(Box<[Packed]>);
 
 impl Remembered {
     pub(super) fn of(functions: impl Iterator<Item = (Key, Usual)>) -> Remembered {
@@ -33,13 +35,14 @@ impl Remembered {
     }
 
     pub(super) fn get(&self, key: Key) -> Option<Usual> {
-        let (_, share, deviation, windows_above) = *self.0.iter().find(|(hash, ..)| *hash == hash_of(key))?;
+        let Packed(_, share, deviation, windows_above) =
+            self.0.iter().copied().find(|&Packed(hash, ..)| hash == hash_of(key))?;
         Some(Usual { share: f64::from(share) * UNIT, deviation: f64::from(deviation) * UNIT, windows_above })
     }
 
     /// Returns the most that a function had if it is not remembered, or `None` before the first window.
     pub(super) fn share_of_unknown(&self) -> Option<f64> {
-        let least = self.0.iter().map(|(_, share, ..)| *share).min()?;
+        let least = self.0.iter().map(|&Packed(_, share, ..)| share).min()?;
         Some(if self.0.len() == MAX_FUNCTIONS { f64::from(least) * UNIT } else { 0.0 })
     }
 }
@@ -56,7 +59,7 @@ pub(super) fn largest_functions(window: &FunctionShares) -> Vec<(Key, f64)> {
 
 fn pack(key: Key, usual: Usual) -> Packed {
     let units = |share: f64| (share / UNIT).round() as u16;
-    (hash_of(key), units(usual.share), units(usual.deviation), usual.windows_above)
+    Packed(hash_of(key), units(usual.share), units(usual.deviation), usual.windows_above)
 }
 
 fn hash_of(key: Key) -> u32 {

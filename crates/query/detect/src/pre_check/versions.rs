@@ -15,7 +15,7 @@ const MAX_VERSIONS: usize = 16;
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub(super) struct VersionsCheck {
-    versions: Vec<RunningVersion>,
+    versions: Box<[RunningVersion]>,
 }
 
 /// A version that runs.
@@ -67,15 +67,17 @@ impl VersionsCheck {
 
     /// Keeps the latest versions of a timeline, and forgets all others.
     fn note_versions(&mut self, fleet: &Fleet) {
-        let known = std::mem::take(&mut self.versions);
+        let known = &self.versions;
+        let mut latest: Vec<RunningVersion> = Vec::new();
         let mut spans: Vec<_> = fleet.spans.iter().collect();
         spans.sort_by_key(|span| (-span.until_ms, -span.from_ms));
         for span in spans.into_iter().take(MAX_VERSIONS) {
-            if self.versions.iter().all(|other| other.version != span.version) {
+            if latest.iter().all(|other| other.version != span.version) {
                 let same = known.iter().find(|running| running.version == span.version).cloned();
-                self.versions.push(same.unwrap_or_else(|| RunningVersion::new(fleet, span, known.first())));
+                latest.push(same.unwrap_or_else(|| RunningVersion::new(fleet, span, known.first())));
             }
         }
+        self.versions = latest.into();
     }
 }
 
