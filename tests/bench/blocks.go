@@ -66,7 +66,7 @@ func (s *server) storage() storage {
 			return err
 		}))
 	}
-	for _, snapshot := range must(filepath.Glob(filepath.Join(tenant, "index", "*.json.zst"))) {
+	for _, snapshot := range must(filepath.Glob(filepath.Join(tenant, "index", "0*.json.zst"))) {
 		if info, err := os.Stat(snapshot); err == nil {
 			st.indexBytes = float64(info.Size())
 		}

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use flamestore_block::{Block, Meta, Ulid, upload};
 use flamestore_compaction::{BlockLimits, Job, Merge, MergeResources, merge, plan};
 use flamestore_index::{Index, Snapshot, View, Why, hidden};
-use flamestore_model::{Fault, Kind, TenantId};
+use flamestore_model::{Fault, Kind, TenantId, TimeRange};
 use futures::StreamExt;
 
 use crate::job_disk::JobDisk;
@@ -20,8 +20,9 @@ impl Compactor {
         let index = self.admin.index(tenant);
         let (view, merged) = match Box::pin(self.merge_blocks(&index)).await {
             Ok(Some(view)) => (view, Ok(())),
-            merged => (self.admin.view(&index).await?, merged.map(drop)),
+            merged => (self.admin.view_for_plans(&index).await?, merged.map(drop)),
         };
+        let merged = merged.and(Box::pin(self.settle_days(&index, &view)).await);
         let is_large = self.is_large(&view);
         let summarised = merged.and(Box::pin(self.summarise(&index, view)).await);
         if is_large { summarised.and(Box::pin(self.summarise_recent(tenant)).await) } else { summarised }
@@ -33,7 +34,7 @@ impl Compactor {
         let started = self.clock.monotonic_nanos();
         loop {
             Box::pin(self.serve_waiting_duplicates()).await;
-            let mut view = self.admin.view(index).await?;
+            let mut view = self.admin.view_for_plans(index).await?;
             let planned = self.jobs(tenant, &view).await?;
             if planned.is_empty() {
                 self.blocks_by_tenant.set_jobs(tenant.as_str(), TenantJobs::default());
@@ -205,12 +206,12 @@ impl Compactor {
         }
         for id in ids.iter() {
             // A long split continues where an interrupted attempt has ended.
-            let stored = view.orphans.iter().find(|orphan| orphan.ulid == *id && ids.len() > 1);
+            let stored = if ids.len() > 1 { uploaded_block(index, *id).await? } else { None };
             let before = if stored.is_some() { merge.skip_next() } else { Box::pin(merge.write_next()).await? };
             if let Some(written) = before {
                 created.push(upload(&self.bucket, tenant, &written).await?.meta);
             }
-            created.extend(stored.cloned());
+            created.extend(stored);
         }
         let (last, cost) = merge.finish();
         self.metrics.merged(&cost);
@@ -243,8 +244,9 @@ impl Compactor {
     ) -> Result<Vec<Meta>, Fault> {
         let why = if created.is_empty() { Why::Deletion } else { Why::Compaction };
         let now_ms = self.admin.deletion_clock.now_millis();
+        let range = sources.iter().map(Meta::range).reduce(TimeRange::span).unwrap_or(TimeRange::ALL);
         self.admin
-            .edit(index, view, |snapshot| {
+            .edit_within(index, view, range, |snapshot| {
                 if created.iter().any(|created| snapshot.block(created.ulid).is_some()) {
                     return Ok(());
                 }
@@ -319,5 +321,13 @@ impl Compactor {
             Err(other) => Err(other),
             Ok(_) => Ok(None),
         }
+    }
+}
+
+/// Returns a block that an earlier attempt has uploaded completely.
+async fn uploaded_block(index: &Index, id: Ulid) -> Result<Option<Meta>, Fault> {
+    match index.read_meta(id).await {
+        Err(fault) if fault.is_data_loss() => Ok(None),
+        read => read,
     }
 }

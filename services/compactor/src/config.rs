@@ -9,6 +9,8 @@ use flamestore_compaction::{BlockLimits, PlanConfig};
 use flamestore_config::Config;
 use flamestore_model::TenantId;
 
+use crate::index_form::ManifestRules;
+
 /// Time for the flush, added to the maximum age of a head. After that, no more blocks of a past window are expected.
 const SETTLE_BEYOND_HEAD: Duration = Duration::from_secs(300);
 
@@ -31,6 +33,8 @@ pub struct CompactorConfig {
     pub max_time_on_tenant: Option<Duration>,
     /// Rules for free disk space. `None` disables the check.
     pub disk: Option<DiskRules>,
+    /// `None` keeps each index in one object, which version 0.7 can read.
+    pub manifests: Option<ManifestRules>,
     /// Tenants to compact. If empty, all.
     pub enabled_tenants: Vec<String>,
     pub disabled_tenants: Vec<String>,
@@ -65,6 +69,7 @@ impl CompactorConfig {
             concurrency: compactor.compaction_concurrency,
             max_time_on_tenant: compactor.max_compaction_time,
             disk: DiskRules::of(config),
+            manifests: compactor.index_manifests.then(ManifestRules::default),
             enabled_tenants: compactor.enabled_tenants.clone(),
             disabled_tenants: compactor.disabled_tenants.clone(),
         }

@@ -82,7 +82,7 @@ impl Compactor {
 
     async fn merge_blocks_with(&self, tenant: &TenantId, select: &Select) -> Result<(), Fault> {
         let index = self.admin.index(tenant);
-        let mut view = self.admin.view(&index).await?;
+        let mut view = self.admin.view_for_plans(&index).await?;
         // A retry follows within the window, and its ingester reports it within another one.
         let since_ms = self.clock.now_millis() - (2 * RETRY_WINDOW + self.config.plan.settle).as_millis() as i64;
         // Old profiles may have arrived lately. The parts of a split have no origins that tell it, but their ids do.

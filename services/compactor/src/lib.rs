@@ -31,6 +31,7 @@ mod summary_sweep;
 pub use config::CompactorConfig;
 pub use disk::{Disk, FileSystem};
 pub use idle::CHECK_EVERY;
+pub use index_form::{ManifestRules, Members};
 pub use metrics::CompactorMetrics;
 pub use role::ROLE;
 pub use run::{Compactor, CompactorParts};

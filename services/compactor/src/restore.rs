@@ -5,6 +5,7 @@ use flamestore_compaction::RetentionRules;
 use flamestore_index::{Dead, Index, Snapshot, View, Why};
 use flamestore_model::{Fault, TenantId, TimeRange};
 use flamestore_summary::{ListedSummary, Period};
+use futures::{StreamExt, stream};
 
 use crate::run::Compactor;
 
@@ -27,9 +28,12 @@ impl Compactor {
         let mut restored = Vec::new();
         let mut gone_before_marks = Vec::new();
         let mut still_gone = None;
-        for dead in listed.dead.iter().filter(|dead| dead.why.is_eviction()) {
+        let evicted = || listed.dead.iter().filter(|dead| dead.why.is_eviction());
+        let reads = Vec::from_iter(evicted().map(|dead| index.read_meta(dead.ulid)));
+        let reads: Vec<_> = stream::iter(reads).buffered(self.config.admin.max_parallel_metas.max(1)).collect().await;
+        for (dead, read) in evicted().zip(reads) {
             // The `meta.json` is deleted first, so the block is complete if it has one.
-            let meta = match index.read_meta(dead.ulid).await {
+            let meta = match read {
                 Err(fault) if fault.is_data_loss() => None,
                 read => read?,
             };

@@ -47,7 +47,8 @@ impl Compactor {
                 marked = expired.to_vec();
                 self.spare_awaited(index.tenant(), snapshot, &mut marked);
                 let known_holes = snapshot.holes.clone();
-                marked.retain(|block| snapshot.kill(block.ulid, block.why, now_ms));
+                let killed = snapshot.kill_all(marked.iter().map(|block| (block.ulid, block.why)), now_ms);
+                marked.retain(|block| killed.contains(&block.ulid));
                 holes = self.new_holes(index.tenant(), snapshot, &known_holes);
                 Ok(())
             })

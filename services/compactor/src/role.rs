@@ -12,6 +12,7 @@ use flamestore_contract::UnreadableBlock;
 use flamestore_memory::{Budget, MemoryUse};
 use flamestore_model::{Fault, ProfileId};
 use flamestore_remote::CompactorHandler;
+use flamestore_ring::Cluster;
 use flamestore_scan::{ReadConfig, ReadContext};
 use flamestore_server::{Component, Context, Endpoints, RoleSpec};
 use flamestore_telemetry::Metrics;
@@ -19,10 +20,13 @@ use tokio_util::sync::CancellationToken;
 
 use crate::debug_info::SweepMetrics;
 use crate::metrics::{CompactorMetrics, TenantGauges};
-use crate::{Compactor, CompactorConfig, CompactorParts, FileSystem, debug_info};
+use crate::{Compactor, CompactorConfig, CompactorParts, FileSystem, Members, debug_info};
 
 /// Time after its start in which a process may not know all members.
 const GOSSIP_TIME: Duration = Duration::from_secs(60);
+
+/// The first protocol whose members read an index with manifests.
+const MANIFESTS_SINCE: u32 = 9;
 
 const PAUSE_CHECK: Duration = Duration::from_secs(1);
 
@@ -38,7 +42,11 @@ pub const ROLE: RoleSpec = RoleSpec {
 
 fn build(context: &Arc<Context>) -> Result<Arc<dyn Component>, Fault> {
     let memory = context.memory.budget.part("compaction", context.memory.parts.compaction);
+    let started_nanos = context.clock.monotonic_nanos();
+    let cluster = (!context.is_standalone).then(|| context.cluster.clone());
+    let me = context.me().id;
     let parts = CompactorParts {
+        members: Box::new(move || cluster.as_ref().map_or(Members::Alone, |it| members(it, &me, started_nanos))),
         name: context.me().id,
         reads: reads(context, &memory)?,
         memory,
@@ -47,9 +55,24 @@ fn build(context: &Arc<Context>) -> Result<Arc<dyn Component>, Fault> {
         metrics: context.metrics.clone(),
         traces: context.traces.clone(),
     };
-    let compactor = Arc::new(Compactor::new(CompactorConfig::of(&context.config), Admin::of(context)?, parts));
+    let mut config = CompactorConfig::of(&context.config);
+    config.manifests = config.manifests.map(|rules| context.shared(|| rules));
+    let compactor = Arc::new(Compactor::new(config, Admin::of(context)?, parts));
     context.peers.local.compactor.set(compactor.clone());
     Ok(Arc::new(CompactorRole { context: context.clone(), compactor, has_wrong_clock: false.into() }))
+}
+
+fn members(cluster: &Cluster, me: &str, started_nanos: u64) -> Members {
+    let members = cluster.members();
+    if members.iter().any(|member| member.protocol < MANIFESTS_SINCE) {
+        Members::WithOld
+    } else if cluster.clock().since(started_nanos) < GOSSIP_TIME {
+        Members::Unknown
+    } else if members.iter().any(|member| member.id != me && cluster.is_healthy(member)) {
+        Members::Current
+    } else {
+        Members::Alone
+    }
 }
 
 /// Creates caches of its own, because summaries must not evict the data of queries.

@@ -26,6 +26,7 @@ use crate::duplicates::DuplicateRequests;
 use crate::forecast::DiskUsage;
 use crate::free_space;
 use crate::idle::{CHECK_EVERY, Idle};
+use crate::index_form::Members;
 use crate::lease::Leases;
 use crate::metrics::{BlocksByTenant, CompactorMetrics, TenantTotals};
 
@@ -41,6 +42,7 @@ pub struct CompactorParts {
     pub pacing: Pacing,
     /// For writing summaries.
     pub reads: Arc<ReadContext>,
+    pub members: Box<dyn Fn() -> Members + Send + Sync>,
     pub disk: Arc<dyn Disk>,
     pub metrics: Arc<Metrics>,
     pub traces: Traces,
@@ -282,13 +284,13 @@ impl Compactor {
         } else {
             Ok(())
         };
+        let converted = Box::pin(self.maintain_index(&index, &view)).await;
         // Orphans go first, because they count as new flushes once no dead block names their origins.
         let orphans = Box::pin(self.sweep_orphans(&index, &view)).await;
         let (_, swept) = self.sweep(&index, &view, false).await;
         // A summary that is not listed may have deleted profiles.
         let is_settled = matches!(new_summaries, Ok(0));
         let finished = if is_settled { Box::pin(self.finish_requests(&index, &view)).await } else { Ok(()) };
-        let converted = Box::pin(self.convert_index(&index, &view)).await;
         let leases = if folders.contains("leases") { Box::pin(self.leases.sweep_leases(tenant)).await } else { Ok(0) };
         // Trimming is skipped if the index has not changed for a while, because it was trimmed before.
         let unchanged_for =

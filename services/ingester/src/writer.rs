@@ -14,8 +14,8 @@ use std::time::Duration;
 use async_trait::async_trait;
 use flamestore_contract::{Ingester, Pushed, PushedProfile};
 use flamestore_engine::{Engine, ToList};
-use flamestore_index::writers::{PARALLEL_METAS, PARALLEL_TENANTS, USUAL_AGE_MS};
-use flamestore_index::{Index, Snapshot, registrations};
+use flamestore_index::writers::{PARALLEL_TENANTS, USUAL_AGE_MS};
+use flamestore_index::{Index, Root, registrations};
 use flamestore_model::{Fault, FaultId, TenantId};
 use flamestore_objstore::Bucket;
 use flamestore_server::Context;
@@ -63,17 +63,8 @@ impl IndexWriter {
         Index::new(self.bucket.clone(), tenant.clone(), self.context.clock.clone())
     }
 
-    async fn update_index(
-        &self,
-        tenant: &TenantId,
-        mut change: impl FnMut(&mut Snapshot) + Send,
-    ) -> Result<Snapshot, Fault> {
-        let index = self.index(tenant);
-        let change = |snapshot: &mut Snapshot| {
-            change(snapshot);
-            Ok(())
-        };
-        Box::pin(index.amend(PARALLEL_METAS, change)).await
+    async fn update_index(&self, tenant: &TenantId, change: impl FnMut(&mut Root) + Send) -> Result<(), Fault> {
+        self.index(tenant).list_flushed(&[], change).await.map(drop)
     }
 
     fn registration(&self, tenant: &TenantId) -> Arc<Registration> {
@@ -142,14 +133,13 @@ impl IndexWriter {
             from_nanos
         };
         let ToList { blocks, from_epoch, .. } = self.engine.to_list(tenant)?;
-        let list = |snapshot: &mut Snapshot| {
-            published.compare(snapshot, &self.name);
-            snapshot.list_new(&blocks);
-            snapshot.enter_writer(&self.name, from_epoch, Some(from_nanos));
+        let enter = |root: &mut Root| {
+            published.compare(root, &self.name);
+            root.enter_writer(&self.name, from_epoch, Some(from_nanos));
         };
-        let listed = self.update_index(tenant, list).await?;
-        published.update(&listed, from_epoch);
-        self.engine.note_latest(tenant, &listed);
+        let listed = self.index(tenant).list_flushed(&blocks, enter).await?;
+        published.update(&listed.root, from_epoch);
+        self.engine.note_latest(tenant, &listed.root);
         registration.from_nanos.store(from_nanos, Ordering::Release);
         self.engine.hand_over(tenant, &listed)
     }
@@ -159,7 +149,7 @@ impl IndexWriter {
     pub(crate) async fn start(&self) -> Result<(), Fault> {
         self.registrations.lock().clear();
         for (tenant, blocks) in self.engine.answer_unlisted_only()? {
-            while let Err(fault) = self.update_index(&tenant, |snapshot| snapshot.list_new(&blocks)).await {
+            while let Err(fault) = self.index(&tenant).list_flushed(&blocks, |_| {}).await {
                 tracing::warn!(%tenant, %fault, "cannot add flushed blocks to the index; will retry");
                 tokio::time::sleep(RETRY_DELAY).await;
             }
@@ -176,9 +166,7 @@ impl IndexWriter {
     /// the blocks that are listed before it is a writer again.
     async fn rejoin(&self, tenants: Vec<TenantId>) -> Result<(), Fault> {
         self.flush(None).await?;
-        let end = async |tenant: TenantId| {
-            self.update_index(&tenant, |snapshot| snapshot.end_retirement(&self.name)).await.map(drop)
-        };
+        let end = async |tenant: TenantId| self.update_index(&tenant, |root| root.end_retirement(&self.name)).await;
         for_each(tenants, end).await
     }
 
@@ -207,7 +195,7 @@ impl IndexWriter {
             if !self.engine.to_list(&tenant)?.is_idle {
                 return Err(Fault::unavailable("some profiles are only in the log and in no block yet"));
             }
-            self.update_index(&tenant, |snapshot| snapshot.remove_writer(&self.name)).await.map(drop)
+            self.update_index(&tenant, |root| root.remove_writer(&self.name)).await
         };
         let leave = async || {
             self.list_all().await?;

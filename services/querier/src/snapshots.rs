@@ -10,9 +10,9 @@ use std::time::Duration;
 
 use flamestore_block::meta::meta_key;
 use flamestore_clock::Clock;
-use flamestore_index::store::{Latest, Stamp};
+use flamestore_index::store::Stamp;
 use flamestore_index::writers::{CHECK_INTERVAL, MAX_CHECK_INTERVAL, PARALLEL_METAS};
-use flamestore_index::{Index, Snapshot, Writer};
+use flamestore_index::{Index, ManifestCache, Root, Writer};
 use flamestore_model::{Fault, TenantId};
 use flamestore_objstore::Bucket;
 use flamestore_recovery::WriterRecord;
@@ -22,17 +22,20 @@ use parking_lot::Mutex;
 
 /// Maximum number of tenants with a cached snapshot. The least recently used one is evicted.
 const MAX_TENANTS: usize = 1000;
+/// Memory for the manifests of all tenants. It is enough for two months of 4,000 blocks a day.
+const MANIFEST_CACHE_BYTES: u64 = 128 << 20;
 /// Age at which the logs of single processes are listed again, if there were none and if there were some.
 const LIST_LOGS_AFTER: Duration = Duration::from_secs(60);
 const LIST_FOUND_LOGS_AFTER: Duration = Duration::from_secs(1);
 
 pub(crate) struct Snapshots {
     single_logs: Arc<SingleLogs>,
+    manifests: Arc<ManifestCache>,
     /// Each with the monotonic time of its last use.
     tenants: Mutex<HashMap<TenantId, (Arc<TenantSnapshots>, u64)>>,
 }
 
-type Check = Shared<BoxFuture<'static, Result<Arc<Snapshot>, Arc<Fault>>>>;
+type Check = Shared<BoxFuture<'static, Result<Arc<Root>, Arc<Fault>>>>;
 
 struct TenantSnapshots {
     index: Index,
@@ -43,14 +46,16 @@ struct TenantSnapshots {
     next: Mutex<Option<Check>>,
     /// The next check must also find out whether the index has gone back.
     needs_recheck: AtomicBool,
+    /// The next check must load the whole index, because a manifest was damaged or missing.
+    needs_view: AtomicBool,
     /// The result of the last check.
-    cached: Mutex<Option<Arc<Snapshot>>>,
+    cached: Mutex<Option<Arc<Root>>>,
     /// The last load has found a block that no index lists, and whose `meta.json` is damaged.
     lacks_block: AtomicBool,
 }
 
 struct Loaded {
-    snapshot: Arc<Snapshot>,
+    snapshot: Arc<Root>,
     /// `None` if the tenant has no index.
     stamp: Option<Stamp>,
     /// Monotonic time at which the bucket last had this snapshot.
@@ -71,12 +76,13 @@ impl Snapshots {
     pub(crate) fn new(bucket: Bucket, clock: Arc<dyn Clock>) -> Self {
         Snapshots {
             single_logs: Arc::new(SingleLogs { bucket, clock, names: Default::default() }),
+            manifests: ManifestCache::new(MANIFEST_CACHE_BYTES),
             tenants: Mutex::default(),
         }
     }
 
     /// Returns the newest snapshot. Concurrent calls share their requests, and a load continues if its callers leave.
-    pub(crate) async fn newest(&self, tenant: &TenantId) -> Result<Arc<Snapshot>, Fault> {
+    pub(crate) async fn newest(&self, tenant: &TenantId) -> Result<Arc<Root>, Fault> {
         self.of(tenant).next_check().await.map_err(|fault| fault.again())
     }
 
@@ -86,8 +92,19 @@ impl Snapshots {
         self.of(tenant).needs_recheck.store(true, Ordering::Relaxed);
     }
 
+    /// Makes the next call of [`Snapshots::newest`] return a snapshot that needs no manifests. It is rebuilt from the blocks if
+    /// one is damaged.
+    pub(crate) fn load_whole(&self, tenant: &TenantId) {
+        self.of(tenant).needs_view.store(true, Ordering::Relaxed);
+    }
+
+    /// Returns the index of a tenant, to read the manifests of its snapshots.
+    pub(crate) fn index(&self, tenant: &TenantId) -> Index {
+        self.of(tenant).index.clone()
+    }
+
     /// Returns the snapshot that was the newest at the last check.
-    pub(crate) fn cached(&self, tenant: &TenantId) -> Option<Arc<Snapshot>> {
+    pub(crate) fn cached(&self, tenant: &TenantId) -> Option<Arc<Root>> {
         self.tenants.lock().get(tenant).and_then(|(snapshots, _)| snapshots.cached.lock().clone())
     }
 
@@ -104,10 +121,17 @@ impl Snapshots {
             oldest.and_then(|oldest| tenants.remove(&oldest));
         }
         let new = || {
-            let index = Index::new(bucket.clone(), tenant.clone(), clock.clone());
-            let single_logs = self.single_logs.clone();
-            let (loaded, next, needs_recheck, cached, lacks_block) = Default::default();
-            (Arc::new(TenantSnapshots { index, single_logs, loaded, next, needs_recheck, cached, lacks_block }), 0)
+            let snapshots = TenantSnapshots {
+                index: Index::with_cache(bucket.clone(), tenant.clone(), clock.clone(), self.manifests.clone()),
+                single_logs: self.single_logs.clone(),
+                loaded: Default::default(),
+                next: Mutex::default(),
+                needs_recheck: false.into(),
+                needs_view: false.into(),
+                cached: Mutex::default(),
+                lacks_block: false.into(),
+            };
+            (Arc::new(snapshots), 0)
         };
         let (snapshots, used_nanos) = tenants.entry(tenant.clone()).or_insert_with(new);
         *used_nanos = clock.monotonic_nanos();
@@ -125,7 +149,7 @@ impl TenantSnapshots {
         self.next.lock().get_or_insert_with(spawn).clone()
     }
 
-    async fn check(self: Arc<Self>) -> Result<Arc<Snapshot>, Fault> {
+    async fn check(self: Arc<Self>) -> Result<Arc<Root>, Fault> {
         let mut loaded = self.loaded.lock().await;
         *self.next.lock() = None;
         // The logs come first, because a takeover lists its blocks before it deletes the record.
@@ -134,10 +158,11 @@ impl TenantSnapshots {
             Some(known) => self.is_newest(known).await?,
             None => false,
         };
+        let needs_view = self.needs_view.swap(false, Ordering::Relaxed);
         let loaded = match &mut *loaded {
-            Some(known) if is_newest => known,
+            Some(known) if is_newest && !needs_view => known,
             known => {
-                let new = Box::pin(self.load(known.as_ref())).await?;
+                let new = Box::pin(self.load(known.as_ref(), needs_view)).await?;
                 known.insert(new)
             }
         };
@@ -159,7 +184,7 @@ impl TenantSnapshots {
     /// half is checked only from time to time, so that a query needs one request.
     async fn is_newest(&self, known: &mut Loaded) -> Result<bool, Fault> {
         let clock = self.index.clock();
-        let seq = known.snapshot.seq;
+        let seq = known.snapshot.seq();
         if !self.needs_recheck.swap(false, Ordering::Relaxed) && clock.since(known.seen_nanos) < CHECK_INTERVAL {
             return Ok(self.index.stamp(seq + 1).await?.is_none());
         }
@@ -172,25 +197,29 @@ impl TenantSnapshots {
         Ok(is_newest)
     }
 
-    async fn load(&self, known: Option<&Loaded>) -> Result<Loaded, Fault> {
+    async fn load(&self, known: Option<&Loaded>, needs_view: bool) -> Result<Loaded, Fault> {
         let seen_nanos = self.index.clock().monotonic_nanos();
-        let (snapshot, unreadable) = match self.index.latest().await? {
-            Latest { snapshot: Ok(snapshot), .. } if !snapshot.writers.is_empty() => (snapshot, Vec::new()),
+        let (snapshot, unreadable) = match self.index.latest_root().await? {
+            Ok(root) if !root.writers().is_empty() && !needs_view => (root, Vec::new()),
             // The index is missing or damaged, or a single process may have left blocks that it does not list.
-            _ => self.index.view(PARALLEL_METAS).await.map(|view| (view.snapshot, view.unreadable))?,
+            _ => self.index.view(PARALLEL_METAS).await.map(|view| (view.snapshot.into(), view.unreadable))?,
         };
+        let stamp = self.index.stamp(snapshot.seq()).await?;
         let mut lost_writers = known.map(|known| known.lost_writers.clone()).unwrap_or_default();
-        if let Some(known) = known.filter(|known| snapshot.seq <= known.snapshot.seq) {
+        let has_gone_back = |known: &&Loaded| {
+            let is_same = needs_view && stamp == known.stamp;
+            snapshot.seq() <= known.snapshot.seq() && !is_same
+        };
+        if let Some(known) = known.filter(has_gone_back) {
             let tenant = self.index.tenant();
-            let from = known.snapshot.seq;
-            let to = snapshot.seq;
+            let from = known.snapshot.seq();
+            let to = snapshot.seq();
             tracing::warn!(%tenant, from, to, "the index has gone back: the bucket was restored or emptied");
             let now = self.index.clock().monotonic_nanos();
-            lost_writers.extend(known.snapshot.writers.iter().map(|writer| (writer.clone(), now)));
+            lost_writers.extend(known.snapshot.writers().iter().map(|writer| (writer.clone(), now)));
         }
         lost_writers
             .retain(|(lost, _)| snapshot.writer(&lost.ingester).is_none() && !snapshot.is_retired(&lost.ingester));
-        let stamp = self.index.stamp(snapshot.seq).await?;
         for (block, fault) in &unreadable {
             self.index.bucket().damaged(&meta_key(self.index.tenant(), *block), fault);
         }
@@ -252,17 +281,13 @@ mod tests {
 
         async fn enter(&self, names: &str) {
             for name in names.split(' ') {
-                let enter = |snapshot: &mut Snapshot| {
-                    snapshot.enter_writer(name, 1, None);
-                    Ok(())
-                };
-                self.index.amend(1, enter).await.unwrap();
+                self.index.list_flushed(&[], |root| root.enter_writer(name, 1, None)).await.unwrap();
             }
         }
 
         async fn writers(&self) -> String {
             let newest = self.snapshots.newest(self.index.tenant()).await.unwrap();
-            Vec::from_iter(newest.writers.iter().map(|writer| writer.ingester.as_str())).join(" ")
+            Vec::from_iter(newest.writers().iter().map(|writer| writer.ingester.as_str())).join(" ")
         }
 
         async fn empty_bucket(&self) {
@@ -321,7 +346,7 @@ mod tests {
         assert_eq!(f.writers().await, "a b the-same-number-again");
         f.empty_bucket().await;
         f.snapshots.recheck(f.index.tenant());
-        assert_eq!(f.snapshots.newest(f.index.tenant()).await.unwrap().seq, 0);
+        assert_eq!(f.snapshots.newest(f.index.tenant()).await.unwrap().seq(), 0);
         f.enter("c").await;
         assert_eq!(f.writers().await, "a b c the-same-number-again");
         f.clock.advance(MAX_CHECK_INTERVAL);

@@ -10,7 +10,7 @@ use flamestore_clock::{Clock, Rng};
 use flamestore_compaction::RetentionRules;
 use flamestore_index::{Index, LocalStore, Snapshot, View};
 use flamestore_limits::{Limits, Overrides};
-use flamestore_model::{Fault, TenantId};
+use flamestore_model::{Fault, TenantId, TimeRange};
 use flamestore_objstore::Bucket;
 use flamestore_summary::{SummaryInfo, SummaryReader};
 use futures::{StreamExt, TryStreamExt};
@@ -89,6 +89,18 @@ impl Admin {
     pub async fn view(&self, index: &Index) -> Result<View, Fault> {
         let known = self.local_blocks(index.tenant());
         let view = Box::pin(index.view_knowing(known, self.config.max_parallel_metas)).await?;
+        self.report_damage(index, &view);
+        Ok(view)
+    }
+
+    /// Like [`Admin::view`], but [lists no blocks of a long history](Index::view_for_plans). A cleanup must not use it.
+    pub async fn view_for_plans(&self, index: &Index) -> Result<View, Fault> {
+        let view = index.view_for_plans(self.local_blocks(index.tenant()), self.config.max_parallel_metas).await?;
+        self.report_damage(index, &view);
+        Ok(view)
+    }
+
+    fn report_damage(&self, index: &Index, view: &View) {
         let unreadable = view.unreadable.iter().map(|(_, fault)| fault);
         for fault in view.damaged.iter().chain(unreadable) {
             tracing::error!(
@@ -97,7 +109,6 @@ impl Admin {
             );
             self.parts.observer.corrupt(index.tenant(), fault);
         }
-        Ok(view)
     }
 
     /// Returns the index with the blocks that this process has flushed since. Unlike [`Admin::view`], it lists the folders of the
@@ -135,11 +146,34 @@ impl Admin {
     ) -> Result<Snapshot, Fault> {
         let _publishing = self.publish_lock.lock().await;
         let edited = Box::pin(index.edit(&view.snapshot, change)).await?;
-        if edited.seq != view.snapshot.seq {
-            *self.changes.lock().entry(index.tenant().clone()).or_default() += 1;
-        }
+        self.count_change(index, view, edited.seq);
         self.follow(index.tenant(), &edited);
         Ok(edited)
+    }
+
+    /// Like [`Admin::edit`], for a change that reads and writes only the blocks and summaries that overlap `range`. Its snapshot
+    /// may lack all others, so its cost does not depend on the history.
+    pub async fn edit_within(
+        &self,
+        index: &Index,
+        view: &View,
+        range: TimeRange,
+        change: impl FnMut(&mut Snapshot) -> Result<(), Fault>,
+    ) -> Result<(), Fault> {
+        // The local store needs the whole snapshot.
+        if self.parts.store.is_some() {
+            return self.edit(index, view, change).await.map(drop);
+        }
+        let _publishing = self.publish_lock.lock().await;
+        let seq = Box::pin(index.edit_within(&view.snapshot, range, change)).await?;
+        self.count_change(index, view, seq);
+        Ok(())
+    }
+
+    fn count_change(&self, index: &Index, before: &View, seq: u64) {
+        if seq != before.snapshot.seq {
+            *self.changes.lock().entry(index.tenant().clone()).or_default() += 1;
+        }
     }
 
     /// The number of times this process has changed the index of a tenant.

@@ -49,14 +49,14 @@ impl Admin {
 #[async_trait]
 impl DeletionPeers for Context {
     async fn flush(&self, tenant: &TenantId) -> Result<(), Fault> {
-        let latest = Index::new(self.bucket()?, tenant.clone(), self.clock.clone()).latest().await?.snapshot;
+        let latest = Index::new(self.bucket()?, tenant.clone(), self.clock.clone()).latest_root().await?;
         if self.is_standalone {
             self.peers.local.flush(Some(tenant)).await?;
         }
         // A single process finds writers only if a cluster has used its bucket.
         let writers = match latest {
             Err(_) if self.is_standalone => Vec::new(),
-            latest => latest?.writers,
+            latest => latest?.writers().to_vec(),
         };
         for writer in writers {
             let Some(member) = self.cluster.member(&writer.ingester) else {

@@ -88,9 +88,8 @@ pub(crate) fn range(view: &View, asked_ms: i64) -> TimeRange {
 
 /// Marks all blocks as dead, and drops the earlier requests, whose selectors belong to the removed tenant.
 pub(crate) fn clear(snapshot: &mut Snapshot, now_ms: i64) {
-    for block in snapshot.blocks.iter().rev().map(|meta| meta.ulid).collect::<Vec<_>>() {
-        snapshot.kill(block, Why::Deletion, now_ms);
-    }
+    let marks = Vec::from_iter(snapshot.blocks.iter().map(|meta| (meta.ulid, Why::Deletion)));
+    snapshot.kill_all(marks, now_ms);
     for lost in std::mem::take(&mut snapshot.lost) {
         let ulid = lost.ulid;
         let bytes = lost.bytes;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use flamestore_block::{Block, BlockCache, Meta, Ulid};
 use flamestore_clock::Clock;
-use flamestore_index::{Index, hidden, part_of};
+use flamestore_index::{Excerpt, Index, part_of};
 use flamestore_model::{Fault, TenantId};
 use flamestore_objstore::Bucket;
 use flamestore_scan::ReadObserver;
@@ -56,6 +56,23 @@ pub(crate) struct Source<'a> {
     pub(crate) observer: &'a dyn ReadObserver,
     /// Number of `meta.json` objects of one tenant that are read concurrently.
     pub(crate) parallel_metas: usize,
+    /// Set for an ingester of a cluster, which needs only its own flushes from this epoch on. The catalog may then lack
+    /// all others.
+    pub(crate) from_epoch: Option<u64>,
+}
+
+/// What the bucket has of one tenant.
+struct Stored {
+    /// Lists the blocks in `live`.
+    index: Excerpt,
+    /// Sorted by id.
+    live: Vec<Meta>,
+    missing: Vec<Meta>,
+    unreadable: Vec<(Ulid, Fault)>,
+    summaries: Arc<IndexSummaries>,
+    needs_listing: bool,
+    /// Whether there are any blocks or summaries, even if they were not loaded.
+    has_data: bool,
 }
 
 /// The blocks of one tenant.
@@ -73,6 +90,7 @@ struct Tenant {
     is_retired: bool,
     is_writer: bool,
     needs_listing: bool,
+    has_data: bool,
 }
 
 /// Loads the live blocks of every tenant. Blocks in `recent_blocks` are also looked up if no listing shows them.
@@ -99,7 +117,7 @@ pub(crate) async fn load(source: Source<'_>, mut recent_blocks: Blocks) -> Resul
         }
         catalog.last_epoch = catalog.last_epoch.max(tenant.last_epoch);
         catalog.committed.extend(committed.into_iter().map(|(epoch, part)| (epoch, part, name.clone())));
-        if !blocks.blocks.is_empty() || blocks.partial || !blocks.summaries.is_empty() {
+        if tenant.has_data {
             catalog.blocks.insert(name, blocks);
         }
     }
@@ -108,54 +126,73 @@ pub(crate) async fn load(source: Source<'_>, mut recent_blocks: Blocks) -> Resul
     Ok(catalog)
 }
 
+async fn read_tenant(source: &Source<'_>, tenant: &TenantId, recent_blocks: &BTreeSet<Ulid>) -> Result<Stored, Fault> {
+    let index = Index::new(source.bucket.clone(), tenant.clone(), source.clock.clone());
+    if let Some(from_epoch) = source.from_epoch {
+        // The records of an absent block are replayed, unless another block has its flush id.
+        let from_epoch = recent_blocks.iter().map(|block| block.unix_ms()).fold(from_epoch, u64::min);
+        if let Some(index) = Box::pin(index.flushes_of(source.ingester, from_epoch, recent_blocks)).await? {
+            let live = index.blocks().filter(|meta| meta.level == 0).cloned().collect();
+            let (missing, unreadable, summaries) = Default::default();
+            return Ok(Stored { index, live, missing, unreadable, summaries, needs_listing: false, has_data: true });
+        }
+    }
+    let view = Box::pin(index.view_knowing(recent_blocks.iter().copied(), source.parallel_metas)).await?;
+    if let Some(fault) = &view.damaged {
+        tracing::error!(%tenant, %fault, "the bucket index cannot be read: it is made again from the blocks");
+        source.observer.unreadable(tenant, fault);
+    }
+    let summaries = IndexSummaries::of(&view.snapshot);
+    Ok(Stored {
+        has_data: !view.snapshot.blocks.is_empty() || !view.unreadable.is_empty() || !summaries.is_empty(),
+        needs_listing: view.unlisted > 0 && view.snapshot.writers.is_empty(),
+        index: view.snapshot.into(),
+        live: view.live,
+        missing: view.missing,
+        unreadable: view.unreadable,
+        summaries,
+    })
+}
+
 async fn load_tenant(
     source: &Source<'_>,
     tenant: TenantId,
     mut recent_blocks: BTreeSet<Ulid>,
 ) -> Result<Tenant, Fault> {
-    let Source { bucket, cache, clock, ingester, observer, parallel_metas } = source;
-    let index = Index::new((*bucket).clone(), tenant.clone(), (*clock).clone());
-    let view = Box::pin(index.view_knowing(recent_blocks.iter().copied(), *parallel_metas)).await?;
-    let is_known = |block: &Ulid| {
-        view.snapshot.block(*block).is_some() || view.snapshot.is_dead(*block) || view.snapshot.is_lost(*block)
-    };
-    let is_unreadable = |block: &Ulid| view.unreadable.iter().any(|(unreadable, _)| unreadable == block);
-    let index_ms = u64::try_from(view.snapshot.written_ms).unwrap_or(0);
+    let Source { bucket, cache, ingester, observer, .. } = source;
+    let Stored { index, live, missing, unreadable, summaries, needs_listing, has_data } =
+        read_tenant(source, &tenant, &recent_blocks).await?;
+    let root = &index.root;
+    let is_unreadable = |block: &Ulid| unreadable.iter().any(|(unreadable, _)| unreadable == block);
+    let index_ms = u64::try_from(root.written_ms()).unwrap_or(0);
     let is_older_than = |block: &Ulid| index_ms < block.unix_ms().saturating_add(OLDER_COPY_MS);
-    let absent =
-        recent_blocks.iter().copied().filter(|b| !is_known(b) && !is_unreadable(b) && is_older_than(b)).collect();
-    recent_blocks.retain(|block| view.live.binary_search_by_key(block, |meta| meta.ulid).is_ok());
-    if let Some(fault) = &view.damaged {
-        tracing::error!(%tenant, %fault, "the bucket index cannot be read: it is made again from the blocks");
-        observer.unreadable(&tenant, fault);
-    }
+    let is_absent = |block: &Ulid| !root.knows_flushed(*block) && !is_unreadable(block) && is_older_than(block);
+    let absent = recent_blocks.iter().copied().filter(is_absent).collect();
+    recent_blocks.retain(|block| live.binary_search_by_key(block, |meta| meta.ulid).is_ok());
     let committed: Vec<(u64, u32)> =
-        view.snapshot.origins().filter_map(|origin| Some((origin.epoch, part_of(origin, ingester)?))).collect();
-    let last_deleted = view.snapshot.first_epoch_after_deletions().saturating_sub(1);
-    let mut blocks = TenantBlocks {
-        oldest_snapshot: view.snapshot.seq,
-        summaries: IndexSummaries::of(&view.snapshot),
-        ..TenantBlocks::default()
-    };
-    for (block, fault) in &view.unreadable {
+        index.origins().filter_map(|origin| Some((origin.epoch, part_of(origin, ingester)?))).collect();
+    let last_deleted = root.first_epoch_after_deletions().saturating_sub(1);
+    let mut blocks = TenantBlocks { oldest_snapshot: root.seq(), summaries, ..TenantBlocks::default() };
+    for (block, fault) in &unreadable {
         tracing::error!(%tenant, %block, %fault, "a block cannot be read: answers are partial");
         observer.unreadable(&tenant, fault);
         blocks.partial = true;
     }
-    let hidden = hidden(&view.snapshot);
+    let hidden = root.hidden();
     let open = |meta: Meta| {
         let hidden = hidden.get(&meta.ulid).cloned().unwrap_or_default();
         let block = Block::open((*bucket).clone().for_queries(), tenant.clone(), Arc::new(meta), (*cache).clone())?;
         Ok::<_, Fault>(Arc::new(block.hiding(hidden)))
     };
     // Missing blocks stay in the list, so that answers over their time range are partial.
-    blocks.blocks = Arc::new(view.live.into_iter().chain(view.missing).map(open).collect::<Result<_, _>>()?);
+    blocks.blocks = Arc::new(live.into_iter().chain(missing).map(open).collect::<Result<_, _>>()?);
     Ok(Tenant {
-        deleted: Deleted::of(&tenant, &view.snapshot, ingester),
+        deleted: Deleted::of(&tenant, root, ingester),
         last_epoch: committed.iter().map(|(epoch, _)| *epoch).fold(last_deleted, u64::max),
-        is_retired: view.snapshot.is_retired(ingester) || view.snapshot.has_lost_log(ingester),
-        is_writer: view.snapshot.writer(ingester).is_some(),
-        needs_listing: view.unlisted > 0 && view.snapshot.writers.is_empty(),
+        is_retired: root.is_retired(ingester) || root.has_lost_log(ingester),
+        is_writer: root.writer(ingester).is_some(),
+        needs_listing,
+        has_data,
         name: tenant,
         blocks,
         committed,
@@ -208,6 +245,7 @@ mod tests {
             ingester: "i",
             observer: &(),
             parallel_metas: 1,
+            from_epoch: None,
         };
         load(source, Blocks::new()).await.unwrap();
         assert_eq!(max_calls.load(SeqCst), PARALLEL_TENANTS);

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use flamestore_block::{Hidden, Origin};
-use flamestore_index::Snapshot;
+use flamestore_index::Root;
 use flamestore_model::TenantId;
 
 use crate::record::Logged;
@@ -14,10 +14,10 @@ use crate::record::Logged;
 pub(crate) struct Deleted(HashMap<TenantId, Arc<[(u64, Hidden)]>>);
 
 impl Deleted {
-    pub(crate) fn of(tenant: &TenantId, snapshot: &Snapshot, ingester: &str) -> Self {
+    pub(crate) fn of(tenant: &TenantId, root: &Root, ingester: &str) -> Self {
         let origin = Origin { ingester: ingester.to_owned(), epoch: 0 };
-        let requests = snapshot.deletions.iter().filter_map(|request| {
-            let (below, mut hidden) = (snapshot.deleted_below(request, &origin), request.hidden()?);
+        let requests = root.deletions().iter().filter_map(|request| {
+            let (below, mut hidden) = (root.deleted_below(request, &origin), request.hidden()?);
             // The range of a removed tenant ends only to protect later profiles, and a retired disk has none.
             if below == u64::MAX && hidden.selector.matchers.is_empty() {
                 hidden.range.to_nanos = i64::MAX;

@@ -11,7 +11,7 @@ use flamestore_contract::{
     Answer, AnswerSender, BlockSize, FoundSummary, Ingester, Presence, Pushed, PushedProfile, Query, Reader,
     ResultCache, SummarySearch,
 };
-use flamestore_index::{LocalStore, Loss, Snapshot};
+use flamestore_index::{LocalStore, Loss, Root, Snapshot};
 use flamestore_memory::Budget;
 use flamestore_model::{Completeness, Fault, FaultId, Hole, Missing, ProfileId, Select, TenantId};
 use flamestore_objstore::Bucket;
@@ -222,11 +222,11 @@ impl Engine {
 
     /// Tells the store of a cluster the latest snapshot. New profiles stay apart from those that precede its deletions, and
     /// queries may use it even if the index has gone back. Calls for one tenant must not overlap with a hand-over.
-    pub fn note_latest(&self, tenant: &TenantId, latest: &Snapshot) {
+    pub fn note_latest(&self, tenant: &TenantId, latest: &Root) {
         let Some(store) = self.store() else { return };
         store.continue_from(latest.first_epoch_after_deletions());
         if let Some(blocks) = store.state.write().blocks.get_mut(tenant) {
-            blocks.oldest_snapshot = blocks.oldest_snapshot.min(latest.seq);
+            blocks.oldest_snapshot = blocks.oldest_snapshot.min(latest.seq());
         }
     }
 

@@ -14,7 +14,7 @@ use std::time::Duration;
 use flamestore_block::Block;
 use flamestore_clock::Clock;
 use flamestore_contract::{AnswerSender, Query, Unlisted};
-use flamestore_index::{Index, part_of};
+use flamestore_index::Index;
 use flamestore_model::{Completeness, Fault, FaultId, Missing, TenantId};
 use flamestore_scan::ReadSnapshot;
 use parking_lot::Mutex;
@@ -49,6 +49,19 @@ struct Found {
     blocks: Vec<Arc<Block>>,
     missing: Completeness,
     _files: Option<Arc<TemporaryFolder>>,
+}
+
+/// The epochs that an ingester has flushed for a tenant, from one on.
+struct FlushedEpochs {
+    from_epoch: u64,
+    epochs: Vec<u64>,
+}
+
+impl FlushedEpochs {
+    /// Returns whether the snapshot of a query is known to list them all.
+    fn are_listed(&self, unlisted: &Unlisted) -> bool {
+        self.from_epoch <= unlisted.from_epoch && !self.epochs.iter().any(|epoch| unlisted.has(*epoch))
+    }
 }
 
 impl AbsentLogs {
@@ -133,20 +146,14 @@ impl Engine {
         // Other tenants must not wait for the index of this one.
         drop(locked);
 
-        let are_listed = |flushed: &Vec<u64>| !flushed.iter().any(|epoch| unlisted.has(*epoch));
-        if flushed_epochs.lock().get(tenant).is_some_and(are_listed) {
+        if flushed_epochs.lock().get(tenant).is_some_and(|flushed| flushed.are_listed(unlisted)) {
             return Ok(found);
         }
-        let flushed = self.list_flushed_epochs(tenant, ingester).await?;
-        let is_current = are_listed(&flushed);
+        let index = Index::new(self.parts.bucket.clone(), tenant.clone(), self.parts.clock.clone());
+        let epochs = Box::pin(index.list_flushed_of(ingester, unlisted.from_epoch, |_| {})).await?;
+        let flushed = FlushedEpochs { from_epoch: unlisted.from_epoch, epochs };
+        let is_current = flushed.are_listed(unlisted);
         flushed_epochs.lock().insert(tenant.clone(), flushed);
         if is_current { Ok(found) } else { Err(index_moved()) }
-    }
-
-    /// Lists the blocks that an ingester has flushed for a tenant, and returns their epochs.
-    async fn list_flushed_epochs(&self, tenant: &TenantId, ingester: &str) -> Result<Vec<u64>, Fault> {
-        let index = Index::new(self.parts.bucket.clone(), tenant.clone(), self.parts.clock.clone());
-        let listed = index.list_flushed_of(ingester, |_| {}).await?;
-        Ok(listed.origins().filter(|origin| part_of(origin, ingester).is_some()).map(|origin| origin.epoch).collect())
     }
 }

@@ -43,7 +43,10 @@ impl Engine {
         // The first epoch precedes the deletions that the catalog does not show yet.
         let opened_ms = clock.now_millis();
         let has_written = !recent_blocks.is_empty();
-        let found = catalog::load(self.catalog_source(&name), recent_blocks).await?;
+        let logs_set_aside = set_aside::folders(&dir)?;
+        // A single process answers queries from all blocks, and a log that was set aside has earlier epochs.
+        let from_epoch = (!self.recovery.process.is_standalone && logs_set_aside.is_empty()).then_some(flushed_below);
+        let found = catalog::load(self.catalog_source(&name, from_epoch), recent_blocks).await?;
         if found.is_empty && has_written {
             tracing::error!(
                 data_dir = %dir.display(),
@@ -117,7 +120,7 @@ impl Engine {
         {
             tracing::warn!(error = &fault as &(dyn Error + 'static), "the log could not be trimmed; it is tried again");
         }
-        for folder in set_aside::folders(&dir)? {
+        for folder in logs_set_aside {
             Box::pin(store.push_again(&folder, &flushed, &cuts)).await?;
         }
         match self.recovery.process.is_standalone {
@@ -147,12 +150,12 @@ impl Engine {
         }
     }
 
-    pub(crate) fn catalog_source<'a>(&'a self, ingester: &'a str) -> catalog::Source<'a> {
+    pub(crate) fn catalog_source<'a>(&'a self, ingester: &'a str, from_epoch: Option<u64>) -> catalog::Source<'a> {
         let EngineParts { config, bucket, reads, clock, .. } = &self.parts;
         let cache = &reads.cache;
         let observer = &*reads.observer;
         let parallel_metas = config.max_parallel_metas;
-        catalog::Source { bucket, cache, clock, ingester, observer, parallel_metas }
+        catalog::Source { bucket, cache, clock, ingester, observer, parallel_metas, from_epoch }
     }
 }
 

@@ -12,8 +12,8 @@ use std::sync::Arc;
 use flamestore_block::ulid::block_id;
 use flamestore_block::{BlockMeta, FLUSHED_VERSION, Origin, Written, upload};
 use flamestore_contract::Presence;
-use flamestore_index::writers::{PARALLEL_METAS, PARALLEL_TENANTS};
-use flamestore_index::{Index, LostPart, Snapshot, registrations, retire};
+use flamestore_index::writers::PARALLEL_TENANTS;
+use flamestore_index::{Index, LostPart, registrations, retire};
 use flamestore_memory::{Budget, Reservation};
 use flamestore_model::{Fault, FaultId, Kind, ProfileId, TenantId};
 use flamestore_recovery::{CopyHeader, IdFiles, LogFolder, WriterRecord};
@@ -73,7 +73,8 @@ impl Engine {
             }
             // A single process is a writer in no index, so any tenant may have lost profiles.
             if writer.is_standalone && !is_complete().await? {
-                let tenants = catalog::load(self.catalog_source(&writer.name), Blocks::new()).await?.blocks.into_keys();
+                let tenants =
+                    catalog::load(self.catalog_source(&writer.name, None), Blocks::new()).await?.blocks.into_keys();
                 let part = LostPart::Log(writer.name.clone());
                 self.record_loss(&part, fence.flushed_below.max(writer.session), tenants.collect()).await?;
             }
@@ -97,8 +98,9 @@ impl Engine {
         dir: &Path,
     ) -> Result<(u64, bool), Fault> {
         let EngineParts { bucket, clock, .. } = &self.parts;
+        let from_epoch = (!writer.is_standalone).then_some(fence.flushed_below);
         let Catalog { committed, deleted, .. } =
-            catalog::load(self.catalog_source(&writer.name), Blocks::new()).await?;
+            catalog::load(self.catalog_source(&writer.name, from_epoch), Blocks::new()).await?;
         let cuts = match bucket.get(&folder.parts_key()).await {
             Err(fault) if fault.kind == Kind::NotFound => Cuts::default(),
             read => Cuts::parse(&String::from_utf8_lossy(&read?))
@@ -228,10 +230,6 @@ impl Engine {
     async fn commit_block(&self, tenant: TenantId, written: &Written) -> Result<(), Fault> {
         let EngineParts { bucket, clock, .. } = &self.parts;
         let meta = upload(bucket, &tenant, written).await?.meta;
-        let list = |snapshot: &mut Snapshot| {
-            snapshot.list_new([&meta]);
-            Ok(())
-        };
-        Box::pin(Index::new(bucket.clone(), tenant, clock.clone()).amend(PARALLEL_METAS, list)).await.map(drop)
+        Index::new(bucket.clone(), tenant, clock.clone()).list_flushed(&[meta], |_| {}).await.map(drop)
     }
 }

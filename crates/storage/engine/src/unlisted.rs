@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use flamestore_block::{Block, Meta};
 use flamestore_contract::{AnswerSender, Query, Unlisted};
-use flamestore_index::{Snapshot as Listed, part_of};
+use flamestore_index::{Excerpt, part_of};
 use flamestore_model::{Fault, FaultId, TenantId};
 use flamestore_scan::{Heads, ReadSnapshot};
 use flamestore_tasks::blocking;
@@ -116,9 +116,9 @@ impl Engine {
 
     /// Hands over the blocks in `listed` to the store-gateways. This store no longer reads them and rejects queries
     /// that use an earlier snapshot.
-    pub fn hand_over(&self, tenant: &TenantId, listed: &Listed) -> Result<(), Fault> {
+    pub fn hand_over(&self, tenant: &TenantId, listed: &Excerpt) -> Result<(), Fault> {
         let store = self.started()?;
-        let epochs = listed.epochs_of(&store.ingester);
+        let epochs: HashSet<u64> = listed.epochs_since(&store.ingester, 0).collect();
         let removed = {
             let mut state = store.state.write();
             let Some(of_tenant) = state.blocks.get_mut(tenant) else { return Ok(()) };
@@ -128,7 +128,7 @@ impl Engine {
                 return Ok(());
             }
             of_tenant.blocks = Arc::new(kept);
-            of_tenant.oldest_snapshot = of_tenant.oldest_snapshot.max(listed.seq);
+            of_tenant.oldest_snapshot = of_tenant.oldest_snapshot.max(listed.root.seq());
             of_tenant.handed_over = gone.iter().map(|block| block.meta().origin.epoch).max();
             gone.iter().map(|block| block.meta().ulid).collect::<Vec<_>>()
         };

@@ -34,9 +34,8 @@ impl Index {
         self.bucket().delete(&self.removed_key(block)).await
     }
 
-    /// Marks removed blocks as dead. Returns whether the snapshot changed.
-    pub(crate) async fn mark_removed(&self, removed: &[Ulid], snapshot: &mut Snapshot) -> Result<bool, Fault> {
-        let mut changed = false;
+    /// Marks removed blocks as dead.
+    pub(crate) async fn mark_removed(&self, removed: &[Ulid], snapshot: &mut Snapshot) -> Result<(), Fault> {
         for block in removed.iter().filter(|block| !snapshot.is_dead(**block)).copied().collect::<Vec<_>>() {
             if snapshot.block(block).is_none() {
                 // It was flushed after the snapshot. Its origins keep a log from restoring its profiles.
@@ -46,9 +45,9 @@ impl Index {
                     Err(fault) => return Err(fault),
                 }
             }
-            changed |= snapshot.kill(block, Why::Disk, self.clock().now_millis());
+            snapshot.kill(block, Why::Disk, self.clock().now_millis());
         }
-        Ok(changed)
+        Ok(())
     }
 }
 

@@ -3,15 +3,16 @@
 //! Queries and deletions no longer wait for such an ingester. If it returns with profiles, the deletions that it has
 //! missed apply to its blocks. It removes its entry when all of them are listed.
 
-use flamestore_block::{Meta, Origin};
+use flamestore_block::Origin;
 use flamestore_model::{Fault, TimeRange};
 use futures::{StreamExt, TryStreamExt};
 use serde::{Deserialize, Serialize};
 
 use crate::losses::LostPart;
+use crate::root::Root;
 use crate::snapshot::Snapshot;
 use crate::store::Index;
-use crate::writers::{PARALLEL_METAS, PARALLEL_TENANTS, Writer};
+use crate::writers::{PARALLEL_TENANTS, Writer};
 
 /// Time after which an entry may be removed. Deletions then apply to the ingester by its epochs alone.
 const KEEP_MS: i64 = 30 * 86_400_000;
@@ -63,31 +64,16 @@ pub fn part_of(origin: &Origin, ingester: &str) -> Option<u32> {
     }
 }
 
-impl Index {
-    /// Lists the flushed blocks of an ingester that cannot do that itself, and applies `change` in the same edit.
-    pub async fn list_flushed_of(&self, ingester: &str, change: impl Fn(&mut Snapshot)) -> Result<Snapshot, Fault> {
-        let view = Box::pin(self.view(PARALLEL_METAS)).await?;
-        let is_flushed = |meta: &&Meta| meta.level == 0 && part_of(&meta.origin, ingester).is_some();
-        let flushed: Vec<&Meta> = view.live.iter().filter(is_flushed).collect();
-        let edit = |snapshot: &mut Snapshot| {
-            snapshot.list_new(flushed.iter().copied());
-            change(snapshot);
-            Ok(())
-        };
-        Box::pin(self.edit(&view.snapshot, edit)).await
-    }
-}
-
 /// Lists the flushed blocks of an ingester and removes it from the writers. An entry that has changed since it was read
 /// stays, because the ingester has then returned. `is_complete` becomes [`Retired::is_complete`].
 pub async fn retire(registrations: Vec<(Index, Writer)>, is_complete: bool) -> Result<(), Fault> {
     let edits = futures::stream::iter(registrations).map(|(index, writer)| async move {
-        let remove = |snapshot: &mut Snapshot| {
-            if snapshot.writer(&writer.ingester).is_some_and(|now| now.from_epoch == writer.from_epoch) {
-                snapshot.retire(writer.clone(), is_complete, index.clock().now_millis());
+        let remove = |root: &mut Root| {
+            if root.writer(&writer.ingester).is_some_and(|now| now.from_epoch == writer.from_epoch) {
+                root.open.retire(writer.clone(), is_complete, index.clock().now_millis());
             }
         };
-        index.list_flushed_of(&writer.ingester, remove).await.map(drop)
+        index.list_flushed_of(&writer.ingester, writer.from_epoch, remove).await.map(drop)
     });
     edits.buffer_unordered(PARALLEL_TENANTS).try_collect().await
 }

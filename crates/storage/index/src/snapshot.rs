@@ -1,32 +1,22 @@
-//! The content of a snapshot and its encoding: JSON in a zstd frame.
-//!
-//! Version 2 added writers, and version 3 has brief entries of blocks. A snapshot is written in the oldest possible one.
+//! The content of a snapshot.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 
 use flamestore_block::{Meta, Origin, Ulid};
 use flamestore_model::{Fault, Hole, TimeRange};
 use flamestore_summary::SummaryInfo;
 use serde::{Deserialize, Serialize};
 
-use crate::brief::Brief;
 use crate::deletion::Deletion;
+use crate::encoding::{BRIEF, WITHOUT_WRITERS};
 use crate::losses::{Loss, LostPart};
 use crate::retired::Retired;
 use crate::writers::Writer;
 
-/// The newest version. Readers accept every version up to it.
-pub const VERSION: u32 = 3;
-const BRIEF: u32 = 3;
-const WITH_WRITERS: u32 = 2;
-const WITHOUT_WRITERS: u32 = 1;
-/// Maximum decompressed size of a snapshot. It is enough for several hundred thousand blocks.
-pub const MAX_SNAPSHOT_BYTES: usize = 1 << 30;
-const ZSTD_LEVEL: i32 = 3;
 /// Time for which a lost block can be restored.
 pub const KEEP_LOST_MS: i64 = 30 * 86_400_000;
 
-/// The live blocks of a tenant, and those that will be deleted.
+/// The live blocks of a tenant, and those that will be deleted. It includes the entries of all manifests.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Snapshot<B = Meta> {
     pub version: u32,
@@ -68,10 +58,13 @@ pub struct Snapshot<B = Meta> {
     /// Oldest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub losses: Vec<Loss>,
+    /// The compacted blocks and the summaries of earlier days are stored in manifests, which needs version 4.
+    #[serde(skip)]
+    pub open_from_nanos: Option<i64>,
 }
 
 impl<B> Snapshot<B> {
-    fn with_blocks<C>(&self, version: u32, blocks: Vec<C>) -> Snapshot<C> {
+    pub(crate) fn with_blocks<C>(&self, version: u32, blocks: Vec<C>) -> Snapshot<C> {
         Snapshot {
             version,
             seq: self.seq,
@@ -89,6 +82,7 @@ impl<B> Snapshot<B> {
             evicted_until_nanos: self.evicted_until_nanos,
             holes: self.holes.clone(),
             losses: self.losses.clone(),
+            open_from_nanos: self.open_from_nanos,
         }
     }
 }
@@ -206,6 +200,7 @@ impl Snapshot {
             evicted_until_nanos: None,
             holes: Vec::new(),
             losses: Vec::new(),
+            open_from_nanos: None,
         }
     }
 
@@ -254,37 +249,63 @@ impl Snapshot {
     /// Moves a block from the list to the dead blocks. Returns false if it was not listed.
     pub fn kill(&mut self, ulid: Ulid, why: Why, now_ms: i64) -> bool {
         let Some(meta) = self.remove_listed(ulid) else { return false };
-        let evicted_before_nanos = self.evicted_until_nanos.filter(|_| why.is_eviction());
-        if why.is_eviction() {
-            self.record_eviction(&meta);
-        }
-        if let Some(part) = LostPart::of_deleted(why) {
-            self.add_loss(part, meta.range());
-        }
-        let dead = Dead {
-            ulid,
-            marked_ms: now_ms,
-            why,
-            bytes: meta.stats.bytes,
-            origins: meta.origins().to_vec(),
-            evicted_before_nanos,
-            max_time_nanos: why.is_eviction().then_some(meta.max_time_nanos),
-        };
+        let dead = self.record_deletion(&meta, why, now_ms);
         if let Err(at) = self.dead.binary_search_by_key(&ulid, |d| d.ulid) {
             self.dead.insert(at, dead);
         }
         true
     }
 
+    /// Like [`Snapshot::kill`] for each block in turn, in one pass over the list. Returns those that were listed.
+    pub fn kill_all(&mut self, marks: impl IntoIterator<Item = (Ulid, Why)>, now_ms: i64) -> HashSet<Ulid> {
+        let marks = Vec::from_iter(marks);
+        let ids: HashSet<Ulid> = marks.iter().map(|(ulid, _)| *ulid).collect();
+        let removed = self.blocks.extract_if(.., |meta| ids.contains(&meta.ulid));
+        let mut removed: HashMap<Ulid, Meta> = removed.map(|meta| (meta.ulid, meta)).collect();
+        let killed = removed.keys().copied().collect();
+        for (ulid, why) in marks {
+            let Some(meta) = removed.remove(&ulid) else { continue };
+            self.remove_references(ulid);
+            let dead = self.record_deletion(&meta, why, now_ms);
+            self.dead.push(dead);
+        }
+        self.dead.sort_by_key(|dead| dead.ulid);
+        self.dead.dedup_by_key(|dead| dead.ulid);
+        killed
+    }
+
+    fn record_deletion(&mut self, meta: &Meta, why: Why, now_ms: i64) -> Dead {
+        let evicted_before_nanos = self.evicted_until_nanos.filter(|_| why.is_eviction());
+        if why.is_eviction() {
+            self.record_eviction(meta);
+        }
+        if let Some(part) = LostPart::of_deleted(why) {
+            self.add_loss(part, meta.range());
+        }
+        Dead {
+            ulid: meta.ulid,
+            marked_ms: now_ms,
+            why,
+            bytes: meta.stats.bytes,
+            origins: meta.origins().to_vec(),
+            evicted_before_nanos,
+            max_time_nanos: why.is_eviction().then_some(meta.max_time_nanos),
+        }
+    }
+
     fn remove_listed(&mut self, ulid: Ulid) -> Option<Meta> {
         let at = self.blocks.binary_search_by_key(&ulid, |b| b.ulid).ok()?;
+        self.remove_references(ulid);
+        Some(self.blocks.remove(at))
+    }
+
+    fn remove_references(&mut self, ulid: Ulid) {
         self.quarantined.retain(|q| q.ulid != ulid);
         for deletion in &mut self.deletions {
             if let Some(at) = deletion.blocks.iter().position(|b| *b == ulid) {
                 deletion.replaced.push(deletion.blocks.swap_remove(at));
             }
         }
-        Some(self.blocks.remove(at))
     }
 
     /// Moves a block from the list to the lost blocks. Returns false if it was not listed.
@@ -388,63 +409,6 @@ impl Snapshot {
         self.quarantined.retain(|q| q.ulid != ulid);
         self.quarantined.len() < before
     }
-
-    pub fn from_bytes(bytes: &[u8]) -> Result<Self, Fault> {
-        #[derive(Deserialize)]
-        struct Version {
-            version: u32,
-        }
-        let refuse = |e: serde_json::Error| Fault::corrupt("an index snapshot cannot be read").caused_by(e);
-        let json = zstd::bulk::Decompressor::new()
-            .and_then(|mut zstd| zstd.decompress(bytes, inflated_bytes(bytes)))
-            .map_err(|e| Fault::corrupt("an index snapshot cannot be decompressed").caused_by(e))?;
-        // This saves one pass over a large snapshot.
-        let Version { version } = match json.starts_with(br#"{"version":3,"#) {
-            true => Version { version: BRIEF },
-            false => serde_json::from_slice(&json).map_err(refuse)?,
-        };
-        if version == 0 || version > VERSION {
-            return Err(Fault::corrupt(format!(
-                "an index snapshot has version {version}; this program reads versions 1 to {VERSION}"
-            )));
-        }
-        let mut read: Snapshot = if version == BRIEF {
-            let mut brief: Snapshot<Brief> = serde_json::from_slice(&json).map_err(refuse)?;
-            let entries = std::mem::take(&mut brief.blocks);
-            brief.with_blocks(BRIEF, entries.into_iter().map(|entry| entry.into_meta(&brief.tenant)).collect())
-        } else {
-            serde_json::from_slice(&json).map_err(refuse)?
-        };
-        read.blocks.sort_by_key(|b| b.ulid);
-        read.dead.sort_by_key(|d| d.ulid);
-        read.quarantined.sort_by_key(|q| q.ulid);
-        read.lost.sort_by_key(|l| l.ulid);
-        Ok(read)
-    }
-
-    pub fn to_bytes(&self) -> Result<Vec<u8>, Fault> {
-        let unwritable = |e: Box<dyn std::error::Error + Send + Sync>| {
-            Fault::internal("an index snapshot cannot be encoded").caused_by(e)
-        };
-        let needed = if self.writers.is_empty() { WITHOUT_WRITERS } else { WITH_WRITERS };
-        let json = match self.version {
-            BRIEF => serde_json::to_vec(&self.with_blocks(BRIEF, self.blocks.iter().map(Brief::of).collect())),
-            version if version == needed || version > VERSION => serde_json::to_vec(self),
-            _ => serde_json::to_vec(&self.with_blocks(needed, self.blocks.iter().collect())),
-        };
-        let json = json.map_err(|e| unwritable(e.into()))?;
-        let mut zstd = zstd::bulk::Compressor::new(ZSTD_LEVEL).map_err(|e| unwritable(e.into()))?;
-        // Without a checksum, damage could decode as a different list.
-        zstd.include_checksum(true).map_err(|e| unwritable(e.into()))?;
-        zstd.compress(&json).map_err(|e| unwritable(e.into()))
-    }
-}
-
-/// Returns the decompressed size from the frame header, limited to the maximum, so that a small file cannot allocate
-/// much memory.
-fn inflated_bytes(bytes: &[u8]) -> usize {
-    let claimed = zstd::bulk::Decompressor::upper_bound(bytes).unwrap_or(MAX_SNAPSHOT_BYTES);
-    claimed.min(MAX_SNAPSHOT_BYTES)
 }
 
 #[cfg(test)]
@@ -530,9 +494,13 @@ mod tests {
     }
 
     #[test]
-    fn a_later_version_is_refused() {
-        let mut s = filled();
-        s.version = VERSION + 1;
-        assert!(Snapshot::from_bytes(&s.to_bytes().unwrap()).unwrap_err().message.contains("version"));
+    fn many_blocks_are_marked_like_single_ones() {
+        let marks = [(Ulid(5), Why::Size), (Ulid(2), Why::Disk), (Ulid(3), Why::Retention), (Ulid(5), Why::Disk)];
+        let mut singly = filled();
+        singly.deletions.push(crate::view::tests::deletion(9, 1, &[1, 3, 5]));
+        let mut at_once = singly.clone();
+        let killed = marks.iter().filter(|(ulid, why)| singly.kill(*ulid, *why, 9)).map(|(ulid, _)| *ulid).collect();
+        assert_eq!(at_once.kill_all(marks, 9), killed);
+        assert_eq!(at_once, singly);
     }
 }

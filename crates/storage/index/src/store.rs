@@ -1,4 +1,4 @@
-//! Reads and writes snapshots in the bucket.
+//! Finds, reads and trims the snapshots in the bucket.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -7,12 +7,14 @@ use std::time::Duration;
 use flamestore_block::Ulid;
 use flamestore_clock::Clock;
 use flamestore_model::{Fault, Kind, TenantId};
-use flamestore_objstore::{Bucket, Put, sealed};
-use futures::TryStreamExt;
+use flamestore_objstore::{Bucket, sealed};
 use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
 
+use crate::excerpt::{Excerpt, Need};
+use crate::manifest::ManifestCache;
 use crate::removed;
+use crate::root::Root;
 use crate::snapshot::Snapshot;
 
 /// Number of old snapshots to keep for readers that have just listed them.
@@ -22,19 +24,18 @@ const MIN_SNAPSHOTS: usize = 2;
 /// Minimum age of a snapshot before it is trimmed. Otherwise a delayed writer could create a snapshot with a number
 /// that was already used.
 pub const KEEP_SNAPSHOTS_FOR: Duration = Duration::from_secs(3600);
-/// Maximum duration of an edit. It must be well below [`KEEP_SNAPSHOTS_FOR`].
-const MAX_EDIT: Duration = Duration::from_secs(600);
-/// Maximum number of conflicts with other writers before an edit fails.
-const MAX_TRIES: usize = 32;
+/// The bound of the cache that an [`Index`] has for itself. It is enough for several million entries.
+const OWN_CACHE_BYTES: u64 = 2 << 30;
 
-const SUFFIX: &str = ".json.zst";
+pub(crate) const SUFFIX: &str = ".json.zst";
 
-/// The index of one tenant.
+/// The index of one tenant. It keeps the manifests that it has read, so one value should serve one round of work.
 #[derive(Debug, Clone)]
 pub struct Index {
     bucket: Bucket,
     tenant: TenantId,
     clock: Arc<dyn Clock>,
+    pub(crate) cache: Arc<ManifestCache>,
 }
 
 /// The latest snapshot, or the error if it cannot be read.
@@ -42,7 +43,7 @@ pub struct Index {
 pub struct Latest {
     /// Number of the snapshot. 0 if there is none.
     pub seq: u64,
-    /// Compressed size in the bucket.
+    /// Compressed size in the bucket, without manifests.
     pub bytes: u64,
     /// Write time by the clock of the object store. `None` if no listing shows the snapshot yet.
     pub modified_ms: Option<i64>,
@@ -50,8 +51,15 @@ pub struct Latest {
     pub snapshot: Result<Snapshot, Fault>,
     /// Blocks that were removed without a new snapshot; see [`crate::removed`].
     pub removed: Vec<Ulid>,
-    /// The snapshot in the bucket still lists some of them.
-    lists_removed: bool,
+}
+
+/// Like [`Latest`], but as it is stored: without manifests, and with the blocks in `removed`.
+pub(crate) struct Newest {
+    pub(crate) seq: u64,
+    bytes: u64,
+    modified_ms: Option<i64>,
+    pub(crate) root: Result<Root, Fault>,
+    pub(crate) removed: Vec<Ulid>,
 }
 
 /// Tells apart snapshots with the same number. Numbers are used again after the bucket was restored or emptied.
@@ -70,9 +78,9 @@ struct Listed {
     removed: Vec<Ulid>,
 }
 
-struct Found {
+pub(crate) struct Found {
     bytes: u64,
-    snapshot: Result<Snapshot, Fault>,
+    pub(crate) root: Result<Root, Fault>,
 }
 
 /// An object with the number of the first snapshot that the last trim kept. All later ones exist.
@@ -83,7 +91,12 @@ struct KeptFrom {
 
 impl Index {
     pub fn new(bucket: Bucket, tenant: TenantId, clock: Arc<dyn Clock>) -> Self {
-        Index { bucket, tenant, clock }
+        Index::with_cache(bucket, tenant, clock, ManifestCache::new(OWN_CACHE_BYTES))
+    }
+
+    /// For a value that is kept for long.
+    pub fn with_cache(bucket: Bucket, tenant: TenantId, clock: Arc<dyn Clock>, cache: Arc<ManifestCache>) -> Self {
+        Index { bucket, tenant, clock, cache }
     }
 
     pub fn bucket(&self) -> &Bucket {
@@ -102,7 +115,7 @@ impl Index {
         format!("{}/index", self.tenant)
     }
 
-    fn key(&self, seq: u64) -> String {
+    pub(crate) fn key(&self, seq: u64) -> String {
         format!("{}/{seq:020}{SUFFIX}", self.folder())
     }
 
@@ -117,9 +130,8 @@ impl Index {
 
     async fn listed(&self) -> Result<Listed, Fault> {
         let mut found = Listed::default();
-        let mut listed = self.bucket.list(&self.folder());
-        while let Some(object) = listed.try_next().await? {
-            let name = object.key.rsplit('/').next().unwrap_or("");
+        for object in self.bucket.list_files(&self.folder()).await? {
+            let name = object.name();
             let number = name.strip_suffix(SUFFIX).filter(|n| n.len() == 20).and_then(|n| n.parse().ok());
             found.snapshots.extend(number.map(|n| (n, object.modified_ms)));
             found.removed.extend(removed::parse(name));
@@ -143,10 +155,48 @@ impl Index {
 
     /// Returns the latest snapshot, or an empty one with number 0 if there is none. If the latest one is damaged, the
     /// error is in [`Latest::snapshot`].
-    ///
+    pub fn latest(&self) -> BoxFuture<'_, Result<Latest, Fault>> {
+        Box::pin(async move {
+            let Newest { seq, bytes, modified_ms, root, removed } = self.newest_root().await?;
+            let mut snapshot = self.load(root, &removed, &Need::everything()).await?.map(Excerpt::join);
+            if let Ok(snapshot) = &mut snapshot {
+                self.mark_removed(&removed, snapshot).await?;
+            }
+            Ok(Latest { seq, bytes, modified_ms, snapshot, removed })
+        })
+    }
+
+    /// Like [`Index::latest`], but without manifests. The inner error is that of a damaged snapshot.
+    pub fn latest_root(&self) -> BoxFuture<'_, Result<Result<Root, Fault>, Fault>> {
+        Box::pin(async move {
+            let Newest { root, removed, .. } = self.newest_root().await?;
+            if removed.is_empty() { Ok(root) } else { Ok(self.latest().await?.snapshot.map(Root::from)) }
+        })
+    }
+
+    /// Adds manifests to the root of the latest snapshot. The inner error is that of a damaged index.
+    pub(crate) async fn load(
+        &self,
+        root: Result<Root, Fault>,
+        removed: &[Ulid],
+        need: &Need,
+    ) -> Result<Result<Excerpt, Fault>, Fault> {
+        let root = match root {
+            Ok(root) => root,
+            Err(damage) => return Ok(Err(damage)),
+        };
+        // A removed block, or the damage, can be in any manifest.
+        let needs_all = !removed.is_empty() || root.settled.is_some_and(|settled| settled.is_damaged);
+        let need = if needs_all { &Need::everything() } else { need };
+        match self.excerpt(Arc::new(root), need).await {
+            Err(fault) if !fault.is_data_loss() => Err(fault),
+            loaded => Ok(loaded),
+        }
+    }
+
     /// A bucket listing may be outdated, so it is only the starting point. Snapshots are written in order and trimmed
     /// from the oldest on, so all newer ones can be read one after the other.
-    pub fn latest(&self) -> BoxFuture<'_, Result<Latest, Fault>> {
+    pub(crate) fn newest_root(&self) -> BoxFuture<'_, Result<Newest, Fault>> {
         Box::pin(async move {
             let Listed { snapshots, removed } = self.listed().await?;
             let newest = snapshots.last().copied();
@@ -172,27 +222,23 @@ impl Index {
                 seq += 1;
                 found = Some(next);
             }
-            let Found { bytes, mut snapshot } =
-                found.unwrap_or_else(|| Found { bytes: 0, snapshot: Ok(Snapshot::empty(self.tenant.as_str())) });
+            let Found { bytes, root } =
+                found.unwrap_or_else(|| Found { bytes: 0, root: Ok(Snapshot::empty(self.tenant.as_str()).into()) });
             let modified_ms = newest.filter(|(listed, _)| *listed == seq).map(|(_, modified_ms)| modified_ms);
-            let lists_removed = match &mut snapshot {
-                Ok(snapshot) => self.mark_removed(&removed, snapshot).await?,
-                Err(_) => false,
-            };
-            Ok(Latest { seq, bytes, modified_ms, snapshot, removed, lists_removed })
+            Ok(Newest { seq, bytes, modified_ms, root, removed })
         })
     }
 
     /// Returns `None` if there is no snapshot with this number.
-    async fn read(&self, seq: u64) -> Result<Option<Found>, Fault> {
+    pub(crate) async fn read(&self, seq: u64) -> Result<Option<Found>, Fault> {
         let key = self.key(seq);
         let mut bytes = 0;
         let read = |zipped: &[u8]| {
             bytes = zipped.len() as u64;
-            Snapshot::from_bytes(zipped).map_err(|fault| fault.at(&key)).and_then(|s| self.checked(s, seq))
+            Root::from_bytes(zipped).map_err(|fault| fault.at(&key)).and_then(|root| self.checked(root, seq))
         };
         let found = self.bucket.understand(&key, read).await?;
-        Ok(found.map(|snapshot| Found { bytes, snapshot }))
+        Ok(found.map(|root| Found { bytes, root }))
     }
 
     /// Returns the first snapshot that the last trim kept. 0 if the index was never trimmed, or if unknown.
@@ -213,12 +259,12 @@ impl Index {
         }
     }
 
-    /// Returns the newest readable snapshot before a damaged one. Its list of blocks is outdated, but its deletions are
-    /// still valid. Snapshots are read by name, because a listing may be outdated.
-    pub(crate) async fn older(&self, than: u64) -> Result<Option<Snapshot>, Fault> {
-        for seq in (1..than).rev() {
+    /// Returns what can be read of the newest snapshot whose root is not damaged. Its list of blocks is outdated or
+    /// incomplete, but its deletions are still valid. Snapshots are read by name, because a listing may be outdated.
+    pub(crate) async fn last_readable(&self, damaged: u64) -> Result<Option<Snapshot>, Fault> {
+        for seq in (1..=damaged).rev() {
             match self.read(seq).await? {
-                Some(Found { snapshot: Ok(snapshot), .. }) => return Ok(Some(snapshot)),
+                Some(Found { root: Ok(root), .. }) => return Box::pin(self.salvage(root)).await.map(Some),
                 Some(_) => {}
                 None => break,
             }
@@ -226,89 +272,11 @@ impl Index {
         Ok(None)
     }
 
-    fn checked(&self, snapshot: Snapshot, seq: u64) -> Result<Snapshot, Fault> {
-        if snapshot.tenant != self.tenant.as_str() || snapshot.seq != seq {
+    fn checked(&self, root: Root, seq: u64) -> Result<Root, Fault> {
+        if root.open.tenant != self.tenant.as_str() || root.seq() != seq {
             return Err(Fault::corrupt(format!("{} is a snapshot of another tenant or number", self.key(seq))));
         }
-        Ok(snapshot)
-    }
-
-    /// Applies `change` to the latest snapshot and writes the result as the next one. If another writer was faster,
-    /// `change` is called again with the new snapshot. `change` must be idempotent: if this call fails, the snapshot
-    /// may or may not have been written. If `change` has no effect, nothing is written.
-    ///
-    /// If the latest snapshot is damaged or does not exist, `base` is used instead. The caller has built it from the
-    /// blocks. It must have the number of the damaged snapshot, because otherwise later changes of other writers would
-    /// be lost.
-    pub async fn edit(
-        &self,
-        base: &Snapshot,
-        change: impl FnMut(&mut Snapshot) -> Result<(), Fault>,
-    ) -> Result<Snapshot, Fault> {
-        let started = self.clock.monotonic_nanos();
-        self.edit_latest(started, self.latest().await?, Some(base), change).await
-    }
-
-    /// Like [`Index::edit`], but builds `base` from the blocks if it is needed. This reads `parallel` `meta.json`
-    /// objects concurrently.
-    pub async fn amend(
-        &self,
-        parallel: usize,
-        change: impl FnMut(&mut Snapshot) -> Result<(), Fault>,
-    ) -> Result<Snapshot, Fault> {
-        let started = self.clock.monotonic_nanos();
-        let latest = self.latest().await?;
-        if latest.seq > 0 && latest.snapshot.is_ok() {
-            return self.edit_latest(started, latest, None, change).await;
-        }
-        let base = Box::pin(self.view(parallel)).await?.snapshot;
-        self.edit(&base, change).await
-    }
-
-    /// `started` is the monotonic time before `latest` was read.
-    async fn edit_latest(
-        &self,
-        started: u64,
-        mut latest: Latest,
-        base: Option<&Snapshot>,
-        mut change: impl FnMut(&mut Snapshot) -> Result<(), Fault>,
-    ) -> Result<Snapshot, Fault> {
-        for _ in 0..MAX_TRIES {
-            let Latest { seq, snapshot, lists_removed, .. } = latest;
-            let (before, rebuilt) = match (snapshot, base) {
-                (Ok(found), _) if seq > 0 => (found, lists_removed),
-                (Ok(_), Some(base)) => (Snapshot { seq, ..base.clone() }, !base.blocks.is_empty() || lists_removed),
-                (Err(_), Some(base)) if base.seq == seq => (base.clone(), true),
-                (unusable, _) => {
-                    let message = "the index was damaged in the meantime and will be rebuilt from the blocks; the call can be repeated";
-                    let fault = Fault::unavailable(message);
-                    return Err(match unusable {
-                        Err(cause) => fault.caused_by(cause),
-                        Ok(_) => fault,
-                    });
-                }
-            };
-            let mut next = before.clone();
-            change(&mut next)?;
-            if next == before && !rebuilt {
-                return Ok(before);
-            }
-            next.seq = seq + 1;
-            next.written_ms = self.clock.now_millis();
-            let bytes = next.to_bytes()?;
-            if u128::from(self.clock.monotonic_nanos().saturating_sub(started)) > MAX_EDIT.as_nanos() {
-                break;
-            }
-            match self.bucket.put_create(&self.key(next.seq), bytes.into()).await? {
-                Put::Created => return Ok(next),
-                Put::AlreadyExists => latest = self.latest().await?,
-            }
-        }
-        Err(Fault::unavailable(format!(
-            "the index of tenant {} could not be written: there were too many concurrent writers, or the bucket is slow; it is \
-             tried again with the next run",
-            self.tenant
-        )))
+        Ok(root)
     }
 
     /// Identifies a snapshot without reading it. Returns `None` if it does not exist.
@@ -317,7 +285,7 @@ impl Index {
         Ok(object.map(|object| Stamp { seq, bytes: object.bytes, modified_ms: object.modified_ms }))
     }
 
-    /// Deletes old snapshots and returns their number. Those that were written before `deleted_ms` name deleted
+    /// Deletes old snapshots with their manifests, and returns their number. Those that were written before `deleted_ms` name deleted
     /// profiles, and are kept only as long as is necessary.
     pub async fn trim(&self, deleted_ms: Option<i64>) -> Result<usize, Fault> {
         let numbers = self.numbers().await?;
@@ -338,6 +306,9 @@ impl Index {
         // Deletes the oldest first and stops at an error, so that the remaining numbers have no gap.
         for seq in &trimmed {
             self.bucket.delete(&self.key(*seq)).await?;
+        }
+        if let [(oldest, _), .., (newest, _)] = numbers[trimmed.len()..] {
+            Box::pin(self.sweep_manifests(oldest, newest)).await?;
         }
         Ok(trimmed.len())
     }

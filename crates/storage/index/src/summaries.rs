@@ -1,6 +1,8 @@
 //! The summaries of a tenant, and the changes of blocks that they do not have.
 
-use flamestore_block::Meta;
+use std::collections::HashSet;
+
+use flamestore_block::{Meta, Origin};
 use flamestore_model::{HoleCause, TimeRange};
 use flamestore_summary::{ListedSummary, Period, SummaryInfo, SummaryMeta};
 
@@ -12,6 +14,11 @@ impl Deletion {
     pub fn awaits(&self, summary: &SummaryInfo) -> bool {
         !summary.is_empty && self.range().overlaps(summary.inputs()) && !summary.deletions.contains(&self.id)
     }
+}
+
+/// Sorts by time, and a day before its first hour.
+pub(crate) fn sort_summaries<T>(summaries: &mut [T], info: impl Fn(&T) -> &SummaryInfo) {
+    summaries.sort_by_key(|summary| (info(summary).ulid.unix_ms(), info(summary).period));
 }
 
 impl Snapshot {
@@ -29,7 +36,7 @@ impl Snapshot {
         self.summaries.iter().chain(&self.recent_summaries)
     }
 
-    fn listed(&self, summaries: &[SummaryInfo], range: TimeRange) -> Vec<ListedSummary> {
+    pub(crate) fn listed(&self, summaries: &[SummaryInfo], range: TimeRange) -> Vec<ListedSummary> {
         let listed = |info: &SummaryInfo| ListedSummary {
             hidden: self.deletions.iter().filter(|it| it.awaits(info)).filter_map(Deletion::hidden).collect(),
             evicted_until_nanos: self.evicted_until_of(info),
@@ -70,6 +77,14 @@ impl Snapshot {
         }
         holes.iter().for_each(|hole| self.add_hole(hole.clone()));
         self.enter_summary(found.clone());
+    }
+
+    /// Marks the summaries that a rebuilt index has kept for the flushed blocks that `older` does not know.
+    pub(crate) fn outdate_summaries_since(&mut self, older: &Snapshot, live: &[Meta]) {
+        let known: HashSet<&Origin> = older.origins().collect();
+        for flushed in live.iter().filter(|meta| meta.level == 0 && !known.contains(&meta.origin)) {
+            self.outdate_summaries(flushed);
+        }
     }
 
     /// Marks the services of a block that appears or disappears in the summaries of its time.

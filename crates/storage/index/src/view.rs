@@ -14,6 +14,9 @@ use crate::request::Request;
 use crate::snapshot::{Lost, Snapshot, Why};
 use crate::store::{Index, KEEP_SNAPSHOTS, Latest};
 
+/// The result of [`Index::read_meta`].
+type MetaRead = Result<Option<Meta>, Fault>;
+
 /// All blocks of a tenant, by state.
 #[derive(Debug)]
 pub struct View {
@@ -21,7 +24,7 @@ pub struct View {
     pub live: Vec<Meta>,
     /// `live` as a snapshot, with the dead blocks. It is the base for an edit of a damaged index.
     pub snapshot: Snapshot,
-    /// Compressed size of the snapshot in the bucket.
+    /// Compressed size of the snapshot in the bucket, without manifests.
     pub bytes: u64,
     /// Write time of the snapshot by the clock of the object store. `None` if no listing shows it yet.
     pub modified_ms: Option<i64>,
@@ -66,15 +69,29 @@ impl Index {
 
     /// Like [`Index::view`], but also looks for the blocks in `known`, because a listing may be outdated.
     pub async fn view_knowing(&self, known: impl IntoIterator<Item = Ulid>, parallel: usize) -> Result<View, Fault> {
-        let Latest { seq, bytes, modified_ms, snapshot, removed, .. } = self.latest().await?;
-        let mut candidates: BTreeSet<Ulid> = known.into_iter().collect();
+        Box::pin(self.compare_with_bucket(known.into_iter().collect(), parallel, true)).await
+    }
+
+    /// Like [`Index::view_knowing`], but trusts an index with manifests instead of listing all blocks. The view then shows no
+    /// orphans and no partial or missing blocks, and only the flushed ones that are listed or in `known`.
+    pub async fn view_for_plans(&self, known: Vec<Ulid>, parallel: usize) -> Result<View, Fault> {
+        Box::pin(self.compare_with_bucket(known.into_iter().collect(), parallel, false)).await
+    }
+
+    async fn compare_with_bucket(
+        &self,
+        mut candidates: BTreeSet<Ulid>,
+        parallel: usize,
+        always_lists: bool,
+    ) -> Result<View, Fault> {
+        let Latest { seq, bytes, modified_ms, snapshot, removed } = self.latest().await?;
         let mut requests: BTreeMap<Ulid, Request> = BTreeMap::new();
         let mut last_readable = None;
         let (snapshot, damaged) = match snapshot {
             Ok(snapshot) => (snapshot, None),
             Err(fault) => {
                 let mut rebuilt = Snapshot { seq, ..Snapshot::empty(self.tenant().as_str()) };
-                last_readable = self.older(seq).await?;
+                last_readable = self.last_readable(seq).await?;
                 if let Some(older) = last_readable.clone() {
                     candidates.extend(older.blocks.iter().map(|b| b.ulid));
                     requests.extend(older.deletions.iter().map(|d| (d.id, Request::of(d, &older))));
@@ -89,6 +106,11 @@ impl Index {
                     rebuilt.losses = older.losses;
                     rebuilt.version = older.version;
                     rebuilt.evicted_until_nanos = older.evicted_until_nanos;
+                    rebuilt.open_from_nanos = older.open_from_nanos;
+                    // If only a manifest is damaged, the summaries in the other objects are current.
+                    if older.seq == seq {
+                        rebuilt.summaries = older.summaries;
+                    }
                 }
                 // Requests since the last readable snapshot are read by name, because a listing may be outdated.
                 let first = last_readable.as_ref().map_or(seq.saturating_sub(KEEP_SNAPSHOTS as u64), |older| older.seq);
@@ -105,20 +127,14 @@ impl Index {
                 requests.extend(self.request(number).await?.map(|request| (request.id, request)));
             }
         }
-        let folders = self.block_folders().await?;
+        let folders = if always_lists || rebuild || snapshot.open_from_nanos.is_none() {
+            self.block_folders().await?
+        } else {
+            snapshot.blocks.iter().map(|meta| meta.ulid).collect()
+        };
         candidates.extend(folders.iter().copied());
-        let unknown = candidates.into_iter().filter(|id| snapshot.block(*id).is_none() && !snapshot.is_dead(*id));
-        let found: Vec<(Ulid, Result<Option<Meta>, Fault>)> = futures::stream::iter(unknown)
-            .map(|id| async move {
-                match self.read_meta(id).await {
-                    // A corrupt `meta.json` is a property of the block; other errors fail the call.
-                    Err(fault) if fault.kind != Kind::Corrupt => Err(fault),
-                    read => Ok((id, read)),
-                }
-            })
-            .buffered(parallel.max(1))
-            .try_collect()
-            .await?;
+        candidates.retain(|id| snapshot.block(*id).is_none() && !snapshot.is_dead(*id));
+        let found = self.read_metas(candidates, parallel).await?;
         // A listing may be outdated, so check each block that it does not show.
         let unseen: Vec<Ulid> = snapshot.blocks.iter().map(|b| b.ulid).filter(|id| !folders.contains(id)).collect();
         let gone: BTreeSet<Ulid> = futures::stream::iter(unseen)
@@ -170,7 +186,10 @@ impl Index {
             }
             view.snapshot.deletions = requests.into_values().map(|request| request.over(&view.live)).collect();
             view.snapshot.deletions.sort_by_key(|d| (d.asked_ms, d.id));
-            last_readable.inspect(|older| view.snapshot.apply_deletions_since(older, &view.live));
+            if let Some(older) = &last_readable {
+                view.snapshot.apply_deletions_since(older, &view.live);
+                view.snapshot.outdate_summaries_since(older, &view.live);
+            }
             view.snapshot.quarantined.retain(|q| view.live.iter().any(|meta| meta.ulid == q.ulid));
             let counted: HashSet<&Origin> = view.live.iter().flat_map(Meta::origins).collect();
             let is_back = |lost: &mut Lost| lost.origins.iter().any(|origin| counted.contains(origin));
@@ -199,6 +218,21 @@ impl Index {
         view.snapshot.blocks = view.listed().cloned().collect();
         view.snapshot.blocks.sort_by_key(|m| m.ulid);
         Ok(view)
+    }
+
+    /// Reads the `meta.json` of each block. A corrupt one is a property of its block; other errors fail the call.
+    pub(crate) async fn read_metas(
+        &self,
+        blocks: BTreeSet<Ulid>,
+        parallel: usize,
+    ) -> Result<Vec<(Ulid, MetaRead)>, Fault> {
+        let read = |id: Ulid| async move {
+            match self.read_meta(id).await {
+                Err(fault) if fault.kind != Kind::Corrupt => Err(fault),
+                read => Ok((id, read)),
+            }
+        };
+        futures::stream::iter(blocks).map(read).buffered(parallel.max(1)).try_collect().await
     }
 
     /// Returns `None` if the block was never committed. Corrupt data is read a second time, because the error may be in

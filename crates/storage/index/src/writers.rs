@@ -85,12 +85,7 @@ impl Snapshot {
 
     /// The epochs of an ingester whose profiles are in listed blocks, or in blocks that were deleted or lost.
     pub fn epochs_of(&self, ingester: &str) -> HashSet<u64> {
-        self.epochs_since(ingester, 0).collect()
-    }
-
-    /// Like [`Snapshot::epochs_of`], from an epoch on. Epochs can be repeated.
-    pub fn epochs_since(&self, ingester: &str, first: u64) -> impl Iterator<Item = u64> {
-        self.origins().filter(move |origin| origin.epoch >= first && origin.ingester == ingester).map(|it| it.epoch)
+        self.origins().filter(|origin| origin.ingester == ingester).map(|origin| origin.epoch).collect()
     }
 }
 
@@ -100,7 +95,7 @@ pub async fn registrations(bucket: &Bucket, clock: &Arc<dyn Clock>, name: &str) 
         bucket.list_dirs("").await?.iter().filter_map(|name| TenantId::parse(name).ok()).collect();
     let reads = futures::stream::iter(tenants).map(|tenant| async move {
         let index = Index::new(bucket.clone(), tenant, clock.clone());
-        let writer = index.latest().await?.snapshot.ok().and_then(|snapshot| snapshot.writer(name).cloned());
+        let writer = index.latest_root().await?.ok().and_then(|root| root.writer(name).cloned());
         Ok(writer.map(|writer| (index, writer)))
     });
     reads.buffer_unordered(PARALLEL_TENANTS).try_filter_map(async |found| Ok(found)).try_collect().await

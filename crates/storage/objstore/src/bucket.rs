@@ -61,6 +61,13 @@ pub struct Object {
     pub modified_ms: i64,
 }
 
+impl Object {
+    /// The last segment of its key.
+    pub fn name(&self) -> &str {
+        self.key.rsplit('/').next().unwrap_or_default()
+    }
+}
+
 /// The objects under one prefix of a store. It is cheap to clone.
 #[derive(Clone)]
 pub struct Bucket {

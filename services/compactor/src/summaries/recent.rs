@@ -86,7 +86,7 @@ impl Compactor {
 
     /// Returns a view whose snapshot has the newest flushes.
     async fn listed_view(&self, index: &Index) -> Result<View, Fault> {
-        let mut view = self.admin.view(index).await?;
+        let mut view = self.admin.view_for_plans(index).await?;
         if view.unlisted > 0 {
             view.snapshot = Box::pin(self.list(index, &view)).await?;
         }

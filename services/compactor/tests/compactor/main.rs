@@ -16,6 +16,7 @@ mod history;
 mod idle;
 mod leases;
 mod lost;
+mod manifests;
 #[path = "../shared/peers.rs"]
 mod peers;
 mod profilers;

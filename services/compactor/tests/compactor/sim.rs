@@ -169,7 +169,11 @@ impl World {
             15 => {
                 let tenant = self.below(2) as u8;
                 let many = [1, 2, usize::MAX][self.below(3) as usize];
-                self.damage_index(tenant, many).await;
+                match self.manifests(tenant).await.iter().rev().nth(self.below(4) as usize) {
+                    Some(manifest) if many == 1 => self.bucket.delete(manifest).await.unwrap(),
+                    Some(manifest) if many == 2 => self.flip_bit(manifest).await,
+                    _ => self.damage_index(tenant, many).await,
+                }
                 if self.below(2) == 0 {
                     self.crash().await;
                 }

@@ -9,7 +9,7 @@ use flamestore_admin::{Admin, AdminConfig, AdminObserver, AdminParts};
 use flamestore_block::BlockCache;
 use flamestore_clock::{Clock, ManualClock, Rng, SeededRng};
 use flamestore_compaction::PlanConfig;
-use flamestore_compactor::{Compactor, CompactorConfig, CompactorMetrics, CompactorParts};
+use flamestore_compactor::{Compactor, CompactorConfig, CompactorMetrics, CompactorParts, ManifestRules, Members};
 use flamestore_contract::{Ingester, PushedProfile, Reader};
 use flamestore_engine::{Engine, EngineConfig};
 use flamestore_limits::{Limits, Overrides};
@@ -183,7 +183,7 @@ impl World {
     }
 
     pub(crate) async fn tuned(seed: u64, events: Arc<EventCounts>, tune: fn(&mut CompactorConfig)) -> Self {
-        let setup = Setup { tune, disk: FakeDisk::new() };
+        let setup = Setup { tune, disk: FakeDisk::new(), members: Arc::new(Mutex::new(Members::Alone)) };
         let calls_left = Arc::new(AtomicI64::new(-1));
         let injector = Arc::new(FaultInjector {
             is_active: AtomicBool::new(false),
@@ -298,15 +298,27 @@ impl World {
     pub(crate) async fn damage_index(&self, tenant: u8, many: usize) {
         let folder = format!("{}/index", tenant_of(tenant));
         let mut keys: Vec<String> = self.bucket.list(&folder).map_ok(|o| o.key).try_collect().await.unwrap();
-        keys.retain(|key| key.ends_with(".json.zst"));
+        keys.retain(|key| key.starts_with(&format!("{folder}/0")));
         keys.sort();
         for key in keys.iter().rev().take(many) {
-            let mut bytes = self.bucket.get(key).await.unwrap().to_vec();
-            let at = bytes.len() / 3;
-            bytes[at] ^= 1;
-            self.bucket.put(key, bytes.into()).await.unwrap();
+            self.flip_bit(key).await;
             self.events.damaged.fetch_add(1, SeqCst);
         }
+    }
+
+    /// The keys of the manifests and their lists, the oldest first.
+    pub(crate) async fn manifests(&self, tenant: u8) -> Vec<String> {
+        let folder = format!("{}/index/manifests", tenant_of(tenant));
+        let mut keys: Vec<String> = self.bucket.list(&folder).map_ok(|o| o.key).try_collect().await.unwrap();
+        keys.sort();
+        keys
+    }
+
+    pub(crate) async fn flip_bit(&self, key: &str) {
+        let mut bytes = self.bucket.get(key).await.unwrap().to_vec();
+        let at = bytes.len() / 3;
+        bytes[at] ^= 1;
+        self.bucket.put(key, bytes.into()).await.unwrap();
     }
 
     /// Pushes a random profile with a recent time. Some of its samples have a span.
@@ -485,6 +497,7 @@ pub(crate) fn tenant_of(n: u8) -> TenantId {
 pub(crate) struct Setup {
     pub(crate) tune: fn(&mut CompactorConfig),
     pub(crate) disk: Arc<FakeDisk>,
+    pub(crate) members: Arc<Mutex<Members>>,
 }
 
 async fn start(
@@ -562,6 +575,8 @@ pub(crate) fn compactor(
         concurrency: 2,
         max_time_on_tenant: None,
         disk: None,
+        // Every compacted block and every summary is in a manifest.
+        manifests: Some(ManifestRules { open_days: 0, min_entries: 1 }),
         enabled_tenants: vec![],
         disabled_tenants: vec![],
     };
@@ -579,10 +594,12 @@ pub(crate) fn compactor(
         },
     );
     let name = name.map(str::to_owned).or(engine.name()).unwrap();
+    let members = setup.members.clone();
     Compactor::new(
         config,
         admin,
         CompactorParts {
+            members: Box::new(move || *members.lock()),
             pacing: flamestore_tasks::Pacing::default(),
             reads: ReadContext::new(
                 &ReadConfig::in_dir(dir.path()),

@@ -122,6 +122,7 @@ impl World {
             concurrency: 1,
             max_time_on_tenant: None,
             disk: None,
+            manifests: Some(Default::default()),
             enabled_tenants: vec![],
             disabled_tenants: vec![],
         };
@@ -139,6 +140,7 @@ impl World {
         );
         let name = engine.name().unwrap();
         let parts = CompactorParts {
+            members: Box::new(|| flamestore_compactor::Members::Alone),
             pacing: flamestore_tasks::Pacing::default(),
             reads: ReadContext::new(
                 &ReadConfig::in_dir(dir),

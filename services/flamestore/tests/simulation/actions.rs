@@ -94,7 +94,7 @@ impl Scenario {
         self.settle().await
     }
 
-    async fn flush(&self) -> Result<(), String> {
+    pub(crate) async fn flush(&self) -> Result<(), String> {
         for at in self.running(INGESTER) {
             self.process(at)
                 .context

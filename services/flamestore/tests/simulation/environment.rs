@@ -8,6 +8,7 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use flamestore_clock::{Clock, Rng, SeededRng};
+use flamestore_compactor::ManifestRules;
 use flamestore_objstore::{Bucket, BucketOperation};
 use flamestore_objstore_testing::{Faulty, Verdict};
 use flamestore_remote::{Network, PeerConnection, not_connected};
@@ -77,6 +78,8 @@ pub(crate) struct World {
     /// Whether processes that start from now on send a request to the bucket again if it gets no response. That would defeat a
     /// [hold](crate::hold).
     pub(crate) hedges: AtomicBool,
+    /// The rules of the processes that start from now on.
+    pub(crate) manifests: Mutex<ManifestRules>,
     paused: Arc<PausedClock>,
 }
 
@@ -106,7 +109,16 @@ impl World {
                 beating.heartbeat();
             }
         });
-        Arc::new(World { seed, clock, gossip, store, listeners, hedges: false.into(), paused })
+        Arc::new(World {
+            seed,
+            clock,
+            gossip,
+            store,
+            listeners,
+            hedges: false.into(),
+            manifests: Mutex::default(),
+            paused,
+        })
     }
 
     pub(crate) fn elapsed(&self) -> Duration {

@@ -67,6 +67,7 @@ impl Process {
         let bucket = machine.bucket();
         let mut shared = http::Extensions::new();
         shared.insert::<Arc<dyn flamestore_wal::LogDisk>>(machine.clone());
+        shared.insert(*world.manifests.lock());
         let host = Host {
             clock: machine.clock.clone(),
             rng: Arc::new(SeededRng::new(world.seed << 20 | run)),

@@ -5,6 +5,7 @@ mod bucket;
 mod clocks;
 mod cluster;
 mod disks;
+mod manifests;
 mod restores;
 mod retries;
 

@@ -7,6 +7,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use flamestore_clock::{Rng, SeededRng};
+use flamestore_compactor::ManifestRules;
 use flamestore_model::RETRY_WINDOW;
 use parking_lot::Mutex;
 use tokio::task::JoinSet;
@@ -81,6 +82,11 @@ fn is_large(seed: u64) -> bool {
     seed % 5 == 2
 }
 
+/// Whether all compacted blocks and all summaries are in manifests, like those of settled days.
+fn has_manifests(seed: u64) -> bool {
+    seed % 4 != 1
+}
+
 impl Scenario {
     fn new(seed: u64, dir: &Path) -> Self {
         let lagging = if (seed / 6).is_multiple_of(2) { Mode::Auto } else { Mode::Async };
@@ -111,6 +117,9 @@ impl Scenario {
             flags.push("-distributor.small-tenant-bytes=0".into());
         }
         let world = World::new(seed);
+        if has_manifests(seed) {
+            *world.manifests.lock() = ManifestRules { open_days: 0, min_entries: 1 };
+        }
         let history = vec![flags[..2].join(" ")];
         let (pods, model, clients, pushes, checks) = Default::default();
         Scenario {
@@ -140,6 +149,9 @@ impl Scenario {
             self.start(pod).await?;
         }
         sleep(Duration::from_secs(2)).await;
+        if has_manifests(self.world.seed) {
+            self.store_history().await?;
+        }
         let action = match plan {
             Plan::Only(action) => action,
             Plan::Random => {
@@ -157,6 +169,29 @@ impl Scenario {
             return Err("no ingester has counted a profile that was stored twice".into());
         }
         Ok(())
+    }
+
+    /// Pushes profiles of earlier days, and waits until each index has them in manifests.
+    async fn store_history(&mut self) -> Result<(), String> {
+        for tenant in 0..TENANTS {
+            for _ in 0..2 {
+                let batch = [3, 26, 30].map(|age_hours| self.profile_of_age(tenant, age_hours));
+                self.push(batch.into());
+                self.settle().await?;
+            }
+        }
+        self.flush().await?;
+        for _ in 0..40 {
+            sleep(Duration::from_secs(5)).await;
+            let keys = self.world.store.keys().await;
+            let has_manifests =
+                |tenant| keys.iter().any(|key| key.as_ref().starts_with(&format!("tenant-{tenant}/index/manifests/")));
+            if (0..TENANTS).all(has_manifests) {
+                self.note("the indexes have manifests".into());
+                return Ok(());
+            }
+        }
+        Err("the indexes get no manifests".into())
     }
 
     async fn has_counted_duplicates(&self) -> bool {
@@ -267,6 +302,10 @@ impl Scenario {
             1 => 3,
             _ => 0,
         };
+        self.profile_of_age(tenant, age_hours)
+    }
+
+    fn profile_of_age(&self, tenant: usize, age_hours: i64) -> Profile {
         let mut model = self.model.lock();
         let profile = Profile {
             number: model.profiles.len(),

@@ -126,10 +126,11 @@ impl ObjectStore for Store {
         self.objects.list(prefix).map_ok(move |object| stamped(&written_nanos, object)).boxed()
     }
 
-    /// Callers use only the folders.
     async fn list_with_delimiter(&self, prefix: Option<&Path>) -> Result<ListResult> {
         prefix.inspect(|prefix| self.note_use(prefix));
-        self.objects.list_with_delimiter(prefix).await
+        let listed = self.objects.list_with_delimiter(prefix).await?;
+        let objects = listed.objects.into_iter().map(|object| stamped(&self.written_nanos, object)).collect();
+        Ok(ListResult { objects, ..listed })
     }
 
     async fn copy_opts(&self, from: &Path, to: &Path, options: CopyOptions) -> Result<()> {

@@ -3,8 +3,8 @@
 
 use std::sync::atomic::Ordering;
 
-use flamestore_index::Snapshot;
-use flamestore_index::store::{Latest, Stamp};
+use flamestore_index::Root;
+use flamestore_index::store::Stamp;
 use flamestore_index::writers::{CHECK_INTERVAL, MAX_CHECK_INTERVAL};
 use flamestore_model::{Fault, TenantId};
 use flamestore_server::LossMetrics;
@@ -26,13 +26,13 @@ pub(super) struct Published {
 
 impl Published {
     /// Notes whether the latest snapshot is earlier than the entry.
-    pub(super) fn compare(&mut self, latest: &Snapshot, name: &str) {
+    pub(super) fn compare(&mut self, latest: &Root, name: &str) {
         self.has_gone_back |=
-            latest.seq < self.seq || latest.writer(name).is_some_and(|entry| entry.from_epoch < self.from_epoch);
+            latest.seq() < self.seq || latest.writer(name).is_some_and(|entry| entry.from_epoch < self.from_epoch);
     }
 
-    pub(super) fn update(&mut self, listed: &Snapshot, from_epoch: u64) {
-        (self.seq, self.from_epoch, self.seen) = (listed.seq, from_epoch, None);
+    pub(super) fn update(&mut self, listed: &Root, from_epoch: u64) {
+        (self.seq, self.from_epoch, self.seen) = (listed.seq(), from_epoch, None);
     }
 }
 
@@ -83,16 +83,16 @@ impl IndexWriter {
         {
             return Ok(false);
         }
-        let Latest { seq, snapshot, .. } = index.latest().await?;
+        let latest = index.latest_root().await?;
         published.seen = None;
-        let Ok(latest) = snapshot else { return Ok(published.seq > 0) };
+        let Ok(latest) = latest else { return Ok(published.seq > 0) };
         self.engine.note_latest(tenant, &latest);
         published.compare(&latest, &self.name);
         // A retired ingester finds its fence, and starts again.
         let is_known = latest.writer(&self.name).is_some() || latest.is_retired(&self.name);
         let is_lost = published.has_gone_back || (published.seq > 0 && !is_known);
         if !is_lost {
-            published.seen = index.stamp(seq).await?.map(|stamp| (stamp, clock.monotonic_nanos()));
+            published.seen = index.stamp(latest.seq()).await?.map(|stamp| (stamp, clock.monotonic_nanos()));
         }
         Ok(is_lost)
     }

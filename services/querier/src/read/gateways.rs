@@ -7,7 +7,6 @@ use std::sync::Arc;
 
 use flamestore_block::{Block, Hidden, Meta, Ulid};
 use flamestore_contract::{AnswerStream, BlockRef, DeletedProfiles, InstanceShare, Query, Scope, produce};
-use flamestore_index::hidden;
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, FaultId, Missing, TenantId};
 use flamestore_remote::{Failover, no_member};
@@ -72,7 +71,7 @@ impl Sources<'_> {
         let ring = self.shared.cluster.ring(Role::StoreGateway);
         let may_have =
             |meta: &&Meta| queries.iter().any(|it| it.select().is_none_or(|it| meta.may_have(it, Some(it.range))));
-        let blocks: Vec<&Meta> = self.listed.blocks.iter().filter(may_have).collect();
+        let blocks: Vec<&Meta> = self.listed.blocks().filter(may_have).collect();
         let Some(newest) = blocks.iter().map(|meta| window_of(meta)).max() else {
             return Ok(Shares { shares: Vec::new(), layout: None, profiles: None });
         };
@@ -80,7 +79,7 @@ impl Sources<'_> {
             return Err(no_member(Role::StoreGateway));
         }
         let is_divided = division != Division::Time && ring.len() > 1;
-        let hidden = hidden(self.listed);
+        let hidden = self.listed.root.hidden();
         let mut layouts = BTreeMap::new();
         let mut shares = BTreeMap::new();
         let details = if is_divided { self.details(tenant, &blocks).await } else { HashMap::new() };
@@ -135,7 +134,7 @@ impl Sources<'_> {
     async fn details(&self, tenant: &TenantId, selected: &[&Meta]) -> HashMap<Ulid, Arc<Meta>> {
         let (windows, reads): (BTreeSet<i64>, _) =
             (selected.iter().map(|meta| window_of(meta)).collect(), &self.shared.reads);
-        let others = self.listed.blocks.iter().filter(|meta| meta.shard.is_all() && windows.contains(&window_of(meta)));
+        let others = self.listed.blocks().filter(|meta| meta.shard.is_all() && windows.contains(&window_of(meta)));
         let mut brief = BTreeMap::new();
         for meta in selected.iter().copied().chain(others).filter(|meta| meta.is_brief()) {
             brief.entry(meta.ulid).or_insert_with(|| {
@@ -175,7 +174,7 @@ impl Sources<'_> {
             let scope = &Scope::Blocks(blocks);
             let failover = Failover::new(peers, Role::StoreGateway, members);
             let queries = &*queries;
-            if self.listed.seq != WITHOUT_INDEX {
+            if self.listed.root.seq() != WITHOUT_INDEX {
                 return failover.read(tenant, |_| scope, queries, &out).await;
             }
             // The answer is partial anyway, so it does not wait until the store-gateways have given up the bucket too.

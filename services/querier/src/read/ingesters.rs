@@ -72,7 +72,13 @@ impl Sources<'_> {
                 Ok(())
             })
         };
-        self.listed.writers.iter().filter(|writer| queries.iter().any(|it| may_have(writer, it))).map(stream).collect()
+        self.listed
+            .root
+            .writers()
+            .iter()
+            .filter(|writer| queries.iter().any(|it| may_have(writer, it)))
+            .map(stream)
+            .collect()
     }
 
     /// Removes the queries that the ingester has answered from `pending`.
@@ -88,7 +94,7 @@ impl Sources<'_> {
         let mut listed_epochs: Vec<u64> = self.listed.epochs_since(&writer.ingester, writer.from_epoch).collect();
         listed_epochs.sort_unstable();
         listed_epochs.dedup();
-        let unlisted = Unlisted { snapshot: self.listed.seq, from_epoch: writer.from_epoch, listed_epochs };
+        let unlisted = Unlisted { snapshot: self.listed.root.seq(), from_epoch: writer.from_epoch, listed_epochs };
 
         let owner = self.member(writer).await;
         let is_doubtful = owner.as_ref().is_some_and(|owner| !cluster.is_healthy(owner) || peers.is_avoided(owner));
@@ -119,7 +125,7 @@ impl Sources<'_> {
             .listed
             .origins()
             .any(|origin| unlisted.has(origin.epoch) && part_of(origin, &writer.ingester).is_some());
-        if has_listed_part || self.listed.seq == WITHOUT_INDEX {
+        if has_listed_part || self.listed.root.seq() == WITHOUT_INDEX {
             return Vec::new();
         }
         ring.owners(key(&[&writer.ingester]))
@@ -130,7 +136,8 @@ impl Sources<'_> {
 
     /// A starting ingester enters the index before gossip announces it, so it is awaited while the snapshot is new.
     async fn member(&self, writer: &Writer) -> Option<Member> {
-        let age = Duration::from_millis(self.shared.cluster.clock().now_millis().abs_diff(self.listed.written_ms));
+        let age =
+            Duration::from_millis(self.shared.cluster.clock().now_millis().abs_diff(self.listed.root.written_ms()));
         let member = self.shared.cluster.await_member(&writer.ingester);
         tokio::time::timeout(GOSSIP_DELAY.saturating_sub(age), member).await.ok()?
     }

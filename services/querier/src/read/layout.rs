@@ -8,7 +8,7 @@ use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
 use flamestore_block::{Meta, Ulid};
-use flamestore_index::Snapshot;
+use flamestore_index::Excerpt;
 use flamestore_model::TenantId;
 use flamestore_ring::{Ring, key};
 use quick_cache::sync::Cache;
@@ -38,14 +38,14 @@ impl ServiceRanges {
     pub(super) fn cuts(
         &self,
         tenant: &TenantId,
-        listed: &Snapshot,
+        listed: &Excerpt,
         details: &HashMap<Ulid, Arc<Meta>>,
         window: i64,
     ) -> Cuts {
-        let key = (tenant.clone(), listed.seq, window);
+        let key = (tenant.clone(), listed.root.seq(), window);
         self.0.get(&key).unwrap_or_else(|| {
             let mut services = BTreeSet::new();
-            for meta in listed.blocks.iter().filter(|meta| window_of(meta) == window) {
+            for meta in listed.blocks().filter(|meta| window_of(meta) == window) {
                 let meta = details.get(&meta.ulid).filter(|_| meta.shard.is_all()).map_or(meta, |details| details);
                 services.extend(meta.datasets.iter().map(|dataset| &*dataset.service_name));
                 services.extend(meta.is_brief().then_some(&*meta.shard.from));

@@ -4,7 +4,7 @@ use async_trait::async_trait;
 use flamestore_contract::{
     Answer, AnswerPart, AnswerSender, AnswerStream, MergeLimits, Query, Reader, combine, next_part,
 };
-use flamestore_index::Snapshot;
+use flamestore_index::Excerpt;
 use flamestore_model::{Fault, Missing, TenantId};
 use futures::future::try_join_all;
 use futures::{StreamExt, stream};
@@ -14,7 +14,8 @@ use super::gateways::Division;
 
 pub(super) struct Sources<'a> {
     pub(super) shared: &'a Shared,
-    pub(super) listed: &'a Snapshot,
+    /// Has the entries for the queries of one read.
+    pub(super) listed: &'a Excerpt,
     /// For further reads, which may need a newer snapshot.
     pub(super) cluster: &'a dyn Reader,
 }

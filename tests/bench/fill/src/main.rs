@@ -16,10 +16,14 @@ mod widen;
 
 use std::error::Error;
 use std::path::Path;
+use std::sync::Arc;
 use std::{env, fs, io};
 
 use flamestore_block::Shard;
-use flamestore_index::Snapshot;
+use flamestore_clock::SystemClock;
+use flamestore_index::{Index, Snapshot};
+use flamestore_model::TenantId;
+use flamestore_objstore::Bucket;
 use serde::Deserialize;
 
 use crate::rename::Renames;
@@ -68,11 +72,11 @@ impl<'a> Tenant<'a> {
     /// Creates the tenant if it is missing.
     fn open(folder: &'a Path) -> Result<Self> {
         fs::create_dir_all(folder.join("index"))?;
-        let files = fs::read_dir(folder.join("index"))?.map(|entry| Ok(entry?.path())).collect::<Result<Vec<_>>>()?;
-        let index = match files.iter().filter(|path| path.extension().is_some_and(|it| it == "zst")).max() {
-            Some(latest) => Snapshot::from_bytes(&fs::read(latest)?)?,
-            None => Snapshot::empty(&folder.file_name().ok_or("a tenant's folder has no name")?.to_string_lossy()),
-        };
+        let name = folder.file_name().ok_or("a tenant's folder has no name")?.to_string_lossy();
+        let bucket = Bucket::filesystem(folder.parent().ok_or("a tenant's folder is in no bucket")?)?;
+        let index = Index::new(bucket, TenantId::parse(&name)?, Arc::new(SystemClock::default()));
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+        let index = runtime.block_on(index.latest())?.snapshot?;
         Ok(Tenant { folder, index })
     }
 

@@ -62,6 +62,8 @@ section! {
         /// Deletes blocks that are past retention or replaced; false keeps everything.
         block_cleanup_enabled: bool = "true",
             ours("compactor.block_cleanup_enabled", "compactor.block-cleanup-enabled");
+        /// Stores the index entries of earlier days in separate objects; false converts indexes back, for a rollback to 0.7.
+        index_manifests: bool = "true", ours("compactor.index_manifests", "compactor.index-manifests");
         /// Memory budget of one compaction; the excess spills to compactor.data_dir. auto = a share of the memory
         /// limit.
         max_memory_bytes: u64 = "auto", ours("compactor.max_memory_bytes", "compactor.max-memory-bytes");

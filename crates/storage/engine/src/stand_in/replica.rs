@@ -14,6 +14,7 @@ use flamestore_tasks::{Pacing, blocking, cores, try_blocking};
 use flamestore_wal::Recovered;
 use parking_lot::Mutex;
 
+use super::FlushedEpochs;
 use crate::cuts::Cuts;
 use crate::download::{TemporaryFolder, download};
 use crate::engine::Engine;
@@ -43,7 +44,7 @@ pub(super) struct Replica {
     pub(super) dir: Arc<TemporaryFolder>,
     pub(super) blocks: HashMap<TenantId, Vec<Arc<Block>>>,
     /// The epochs that have blocks in the bucket, for the tenants that were checked since the last flush of the owner.
-    pub(super) flushed_epochs: Arc<Mutex<HashMap<TenantId, Vec<u64>>>>,
+    pub(super) flushed_epochs: Arc<Mutex<HashMap<TenantId, FlushedEpochs>>>,
     /// Monotonic time at which the last update began.
     pub(super) updated_nanos: u64,
     /// The number and the header of the last replayed object.

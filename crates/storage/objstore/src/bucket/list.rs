@@ -49,25 +49,43 @@ impl Bucket {
     /// Returns the sorted names of the direct subfolders, without slashes.
     pub fn list_dirs<'a>(&'a self, folder: &'a str) -> BoxFuture<'a, Result<Vec<String>, Fault>> {
         Box::pin(async move {
-            let path = self.path(folder)?;
-            let watch = self.watch(BucketOperation::List, 0);
-            let _slot = self.slot().await;
-            let options = PaginatedListOptions { delimiter: Some(DELIMITER.into()), ..Default::default() };
-            let listed = match self.pages(&path, options) {
-                Some(pages) => pages.map_ok(|page| page.common_prefixes).try_concat().await,
-                None => self.send(|| self.store.list_with_delimiter(Some(&path))).await.map(|all| all.common_prefixes),
-            };
-            let listed = match listed {
-                // A missing folder counts as empty.
-                Err(Error::NotFound { .. }) => Ok(Vec::new()),
-                listed => listed.map_err(|e| refusal::of(e, "list folders of", folder)),
-            };
-            watch.done(listed.is_err());
-            let mut names: Vec<String> = listed?.iter().filter_map(|p| p.filename().map(str::to_owned)).collect();
+            let folders = self.list_one_level(folder, "list folders of", |page| page.common_prefixes).await?;
+            let mut names: Vec<String> = folders.iter().filter_map(|p| p.filename().map(str::to_owned)).collect();
             names.sort();
             names.dedup();
             Ok(names)
         })
+    }
+
+    /// Returns the objects directly in a folder, in unspecified order.
+    pub fn list_files<'a>(&'a self, folder: &'a str) -> BoxFuture<'a, Result<Vec<Object>, Fault>> {
+        Box::pin(async move {
+            let objects = self.list_one_level(folder, "list", |page| page.objects).await?;
+            Ok(objects.into_iter().map(|meta| self.object(meta)).collect())
+        })
+    }
+
+    async fn list_one_level<T>(
+        &self,
+        folder: &str,
+        action: &'static str,
+        of_page: fn(ListResult) -> Vec<T>,
+    ) -> Result<Vec<T>, Fault> {
+        let path = self.path(folder)?;
+        let watch = self.watch(BucketOperation::List, 0);
+        let _slot = self.slot().await;
+        let options = PaginatedListOptions { delimiter: Some(DELIMITER.into()), ..Default::default() };
+        let listed = match self.pages(&path, options) {
+            Some(pages) => pages.map_ok(of_page).try_concat().await,
+            None => self.send(|| self.store.list_with_delimiter(Some(&path))).await.map(of_page),
+        };
+        let listed = match listed {
+            // A missing folder counts as empty.
+            Err(Error::NotFound { .. }) => Ok(Vec::new()),
+            listed => listed.map_err(|e| refusal::of(e, action, folder)),
+        };
+        watch.done(listed.is_err());
+        listed
     }
 
     /// Lists a folder of a remote store that has no pages, as one request.

@@ -1,0 +1,59 @@
+//! The list of ids, `<tenant>/index/live-<20 digits>.json.zst`: the blocks and summaries of a snapshot with manifests, for readers
+//! such as SQL that take one object. It has the keys of a snapshot that they use. Flamestore never reads it.
+//!
+//! It may be older than the index. Its blocks exist until it is replaced, and a reader adds the blocks that were flushed since.
+
+use flamestore_block::Ulid;
+use flamestore_model::Fault;
+use flamestore_summary::SummaryInfo;
+use serde::Serialize;
+
+use crate::encoding::encode;
+use crate::snapshot::Snapshot;
+use crate::store::{Index, SUFFIX};
+
+const PREFIX: &str = "live-";
+
+#[derive(Serialize)]
+struct LiveIds<'a> {
+    seq: u64,
+    blocks: Vec<Id>,
+    dead: Vec<Id>,
+    summaries: &'a [SummaryInfo],
+}
+
+#[derive(Serialize)]
+struct Id {
+    ulid: Ulid,
+}
+
+impl Index {
+    fn live_ids_key(&self, seq: u64) -> String {
+        format!("{}/{PREFIX}{seq:020}{SUFFIX}", self.folder())
+    }
+
+    /// Writes the list of ids for a snapshot of version 4, and deletes the outdated lists. Call this before deleting the dead
+    /// blocks of the snapshot.
+    pub async fn publish_live_ids(&self, snapshot: &Snapshot) -> Result<(), Fault> {
+        let objects = self.bucket().list_files(&self.folder()).await?;
+        let numbers =
+            objects.iter().filter_map(|it| it.name().strip_prefix(PREFIX)?.strip_suffix(SUFFIX)?.parse().ok());
+        let numbers: Vec<u64> = numbers.collect();
+        if snapshot.open_from_nanos.is_some() && !numbers.contains(&snapshot.seq) {
+            let ids = LiveIds {
+                seq: snapshot.seq,
+                blocks: snapshot.blocks.iter().map(|meta| Id { ulid: meta.ulid }).collect(),
+                dead: snapshot.dead.iter().map(|dead| Id { ulid: dead.ulid }).collect(),
+                summaries: &snapshot.summaries,
+            };
+            self.bucket().put(&self.live_ids_key(snapshot.seq), encode(&ids)?.into()).await?;
+        }
+        for seq in numbers {
+            // A higher number without a snapshot is from before a restore.
+            if seq < snapshot.seq || (seq > snapshot.seq && self.stamp(seq).await?.is_none()) {
+                self.bucket().delete(&self.live_ids_key(seq)).await?;
+            }
+        }
+        Ok(())
+    }
+}
