@@ -473,7 +473,7 @@ paths:
         - { name: version, in: query, schema: { type: string }, description: "Only the findings that this version, tag or digest brought. With `gate`, its deploy must be in the range. An empty value matches no version." }
         - { name: minShare, in: query, schema: { type: number, minimum: 0, maximum: 1 }, description: "Only functions whose share grew by at least this fraction of the whole. Leaks and waiting are always listed." }
         - { name: gate, in: query, schema: { type: boolean, default: false }, example: true, description: "Also says whether [a rollout](findings.md#rollouts) may go on." }
-        - { name: minDuration, in: query, schema: { type: string, default: 15m }, description: "With `gate`, a `version` that has run for less time cannot pass." }
+        - { name: minDuration, in: query, schema: { type: string, default: 15m }, description: "With `gate`, a version or restart that has run for less time cannot pass." }
         - { name: failOnLocks, in: query, schema: { type: boolean, default: false }, description: "With `gate`, `lockRegressions` fail too." }
         - { name: failOnNotices, in: query, schema: { type: boolean, default: false }, description: "With `gate`, `notices` fail too." }
       responses:

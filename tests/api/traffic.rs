@@ -175,6 +175,33 @@ fn the_requests_of_a_finding_are_those_of_the_minutes_of_its_size() {
 }
 
 #[test]
+fn a_growth_in_many_functions_is_a_regression_from_a_tenth_if_the_traffic_is_equal() {
+    let scene = Scene::new(&[]);
+    let handlers = Vec::from_iter((0..30).map(|number| format!("main.page{number}")));
+    let stacks = Vec::from_iter(handlers.iter().map(|handler| [handler.as_str(), "main.serve"]));
+    // Each function has one of three factors.
+    for (service, factors) in [("spread", [1.0, 1.0, 1.39]), ("machine", [1.13; 3]), ("uncounted", [1.0, 1.0, 1.39])] {
+        for (version, minutes, factors) in [(1, OLD, [1.0; 3]), (2, NEW, factors)] {
+            let name = format!("{service}{{version={version}}}");
+            let nanos = |number: usize| (385.0 + number as f64) * 1e7 * factors[number % 3];
+            let rows = Vec::from_iter(stacks.iter().enumerate().map(|(number, stack)| (&stack[..], "", nanos(number))));
+            for minute in minutes.step_by(STEP as usize) {
+                scene.post(&name, minute, ["cpu", "nanoseconds"], &rows);
+                if service != "uncounted" {
+                    scene.post(&name, minute, ["requests", "count"], &[(&["requests"][..], "", 10_000.0)]);
+                }
+            }
+        }
+    }
+    let found = &scene.regressions("spread")["regressions"];
+    assert_eq!(fields(found, &["function"]), json!([["(all functions)"]]));
+    has(found[0]["summary"].as_str().unwrap(), &["needs 13 % more CPU per request since version 2"]);
+    for service in ["machine", "uncounted"] {
+        assert_eq!(scene.regressions(service)["regressions"], json!([]), "{service}");
+    }
+}
+
+#[test]
 fn a_cause_is_only_listed_if_it_is_small_or_other_code_saves_more_or_it_may_be_traffic() {
     let scene = Scene::new(&[]);
     // `searches` multiplies the requests of that endpoint. The profiles have no span names.

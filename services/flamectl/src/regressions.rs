@@ -73,7 +73,7 @@ pub(crate) struct Regressions {
     #[arg(long, requires = "fail")]
     fail_on_notices: bool,
 
-    /// A version of --version that has run for less time cannot pass.
+    /// A version or restart that has run for less time cannot pass.
     #[arg(long, value_name = "DURATION", default_value = DEFAULT_MIN_DURATION, value_parser = times::parse_duration)]
     min_duration: Duration,
 

@@ -184,6 +184,8 @@ mod tests {
         let check = |workload: &str, status| ServiceCheck {
             traffic: None,
             cost: None,
+            sufficiency: None,
+            deploy_age_ms: None,
             service: "shop/cart".into(),
             container: None,
             deployment: Default::default(),

@@ -49,4 +49,4 @@ pub use profile_merge::{
 };
 pub use samples::{SampleCollector, SampleTable, SampledProfile};
 pub use sandwich::{Half, HalfNode, Sandwich};
-pub use tree::Tree;
+pub use tree::{Tree, counts_as_caller};

@@ -14,6 +14,17 @@ use crate::origins::Origins;
 /// the same name; use [`Tree::is_cut`] to distinguish them.
 pub const OTHER: &str = "other";
 
+/// Returns whether a frame is no call, so that its samples are those of the function above it:
+///
+/// - the class of an allocation, which some profilers add as a leaf;
+/// - the point at which Go interrupts a function. On a busy machine, half of the samples of a function can end there. The work
+///   of the scheduler below it keeps its frames.
+pub fn counts_as_caller(name: &str) -> bool {
+    let is_interruption =
+        name.strip_prefix("runtime.asyncPreempt").is_some_and(|rest| !rest.starts_with(char::is_alphanumeric));
+    is_interruption || is_allocated_class(name)
+}
+
 /// Functions by their path from the root, with their self values. The columns have equal length. Node 0 is the root and
 /// has neither a name nor a self value. Parents precede their children, and no two children of a node have the same
 /// name.
@@ -116,10 +127,10 @@ impl Tree {
         sum_up(&self.parent, self.self_values.clone())
     }
 
-    /// Joins the frames of each [function](function_of), and each allocated class with its caller. Returns `None` if that
-    /// changes no name.
+    /// Joins the frames of each [function](function_of), and those that are [no call](counts_as_caller) with their
+    /// callers. Returns `None` if that changes no name.
     pub fn by_function(&self) -> Option<Tree> {
-        self.renamed(|name| if is_allocated_class(name) { "".into() } else { function_of(name) })
+        self.renamed(|name| if counts_as_caller(name) { "".into() } else { function_of(name) })
     }
 
     /// Gives the frames the [names of a graph](shown_name).

@@ -121,7 +121,7 @@ pub(crate) async fn examine(session: &Session, examined: ExamineRequest) -> Resu
     described
         .traffic
         .retain(|remark| !subject.is_further_measure && is_selected(&remark.version_label, &remark.version));
-    let Described { found, young, sufficiency, has_more_episodes, notices_error, load_change, traffic: remarks } =
+    let Described { found, young, sufficiency, deploy_age_ms, has_more_episodes, notices_error, load_change, traffic: remarks } =
         described;
     let assumes_restart = found.iter().any(|(finding, _)| finding.leak().is_some_and(|leak| leak.assumes_restart));
     let all_have_requests = load_change.is_none() && found.iter().all(|(_, one)| one.requests.is_some());
@@ -145,7 +145,7 @@ pub(crate) async fn examine(session: &Session, examined: ExamineRequest) -> Resu
     let has_refusals = of_range.total.summary.marks.contains(Mark::REFUSED_PROFILES);
     let partial = has_refusals || !session.report.completeness().is_complete();
     let has_undivided_counts = !all_have_requests && history.has_undivided_counts(from_ms, until_ms).await?;
-    let ExaminationResult { status, reason, traffic } = Examination {
+    let ExaminationResult { status, reason, lack, traffic } = Examination {
         method: history.measure().method,
         sufficiency,
         young_step: young.first(),
@@ -165,7 +165,7 @@ pub(crate) async fn examine(session: &Session, examined: ExamineRequest) -> Resu
     .outcome();
     let check =
         |status, reason| ServiceCheck { deployment: history.deployment.clone(), ..subject.check(status, reason) };
-    let services = vec![ServiceCheck { traffic, cost, ..check(status, reason) }];
+    let services = vec![ServiceCheck { sufficiency: lack, deploy_age_ms, traffic, cost, ..check(status, reason) }];
     let skipped_notices = notices_error
         .map(|fault| check(CheckStatus::Skipped, Some(format!("the search for notices failed: {}", fault.message))));
     Ok(RegressionReport {

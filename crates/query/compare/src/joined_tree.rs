@@ -2,15 +2,15 @@
 //!
 //! The lines of a [function](function_of) become one frame. Three kinds of frames get no node, and count as their caller:
 //!
-//! - the class of an allocation, which some profilers add as a leaf;
+//! - frames that are [no call](counts_as_caller), such as the class of an allocation;
 //! - the frames below `[start-up]`: another profiler has taken them, so they match no other stacks;
 //! - frames that do not fit into memory or that their tree has cut, and all frames below them.
 
 use std::sync::Arc;
 
-use flamestore_flamegraph::Tree;
+use flamestore_flamegraph::{Tree, counts_as_caller};
+use flamestore_model::frame::function_of;
 use flamestore_model::frame::synthetic::START_UP;
-use flamestore_model::frame::{function_of, is_allocated_class};
 use foldhash::HashMap;
 
 use crate::ids::{ByFunction, ByNode, FunctionId, Id, NodeId};
@@ -92,8 +92,8 @@ impl JoinedTree {
             let source = Source { tree, node: node as u32 };
             let parent = targets[tree.parents()[node] as usize];
             let function = &mut functions[tree.name_ids()[node] as usize];
-            // A class never gets a function, so a name that has one needs no test.
-            if self.is_start_up(parent.node) || (function.is_none() && is_allocated_class(source.name())) {
+            // Such a frame never gets a function, so a name that has one needs no test.
+            if self.is_start_up(parent.node) || (function.is_none() && counts_as_caller(source.name())) {
                 targets[node] = parent;
             } else if let Some(child) = self.child(parent, function, source, last) {
                 self.note_origin(child, source);

@@ -26,7 +26,6 @@ use crate::stacks::Stacks;
 /// A function has a change if it has more than this part of it. An own callee with 90 % of the change of a new thread is the
 /// cause. If two callees have 60 and 40 %, their caller is.
 pub(crate) const MOST_OF_CHANGE: f64 = 0.8;
-const GO_PREEMPTION: &str = "runtime.asyncPreempt";
 
 /// The place of a cause in its program. `F` identifies a function.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -227,7 +226,7 @@ impl<'a> Locator<'a> {
         let is_inside = self.within(changed.function);
         let inside = self.stacks.frames().filter(|node| is_inside[*node]);
         let entries = self.entries(&is_inside, &parts);
-        let work = plurality(inside.clone().map(|node| (self.work_below(changed.function.after, node), parts[node])));
+        let work = plurality(inside.clone().map(|node| (self.runtime_work[node], parts[node])));
         let is_own = plurality_of_entries(&entries, |node| Some(self.tree.is_own_node(node))) == Some(true);
         let mut site = CauseSite { work, ..CauseSite::default() };
         if !is_own && work.is_none() {
@@ -237,14 +236,6 @@ impl<'a> Locator<'a> {
         }
         site.call = self.main_call_of(site.caller.unwrap_or(changed.function.after), inside, &parts);
         site
-    }
-
-    /// Returns the runtime's work in a node below a changed function. On a busy machine, half of the samples of a Go function end in
-    /// its preemption. They are the function's own time, unless the preemption itself is what has changed.
-    fn work_below(&self, changed: FunctionId, node: NodeId) -> Option<RuntimeWork> {
-        let function = self.stacks.function(node);
-        let is_preempted = function != changed && without_position(&self.names[function]) == GO_PREEMPTION;
-        if is_preempted { None } else { self.runtime_work[node] }
     }
 
     fn entries(&self, is_inside: &ByNode<bool>, parts: &ByNode<f64>) -> Vec<Entry> {

@@ -29,9 +29,8 @@ use std::sync::Arc;
 use flamestore_compare::Sides;
 use flamestore_flamegraph::Tree;
 use flamestore_model::time::MINUTE_MS;
-use flamestore_report::regressions::{InstanceCount, MeasuredChange, Waiting};
+use flamestore_report::regressions::{InstanceCount, MeasuredChange, Sufficiency, Waiting};
 
-use crate::detection::Sufficiency;
 use crate::finding::{Evidence, Finding};
 use crate::fleet::{Fleet, VersionSpan};
 use crate::function_shares::{FunctionShares, Key};
@@ -59,7 +58,7 @@ pub(crate) struct Rise<'a> {
     /// The sides that are compared.
     before: HistoryScope,
     after: HistoryScope,
-    since_ms: i64,
+    pub(crate) since_ms: i64,
     ended_ms: Option<i64>,
     /// The conditions that a place must meet for a finding.
     min_rise: MinRise,

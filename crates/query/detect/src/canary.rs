@@ -8,6 +8,9 @@
 //! - that clearly exceeds the differences between the old instances.
 //!
 //! So a canary with 1.3 cores beside two pods with 1.0 is a finding, and beside pods with 0.8 and 1.2 it is none.
+//!
+//! If the shares show a [spread growth](Deploy::spread_change), a slower machine cannot be the reason. The cost then only has to
+//! confirm that growth, and [`CLEARLY_MORE`] is enough.
 
 use std::sync::Arc;
 
@@ -18,13 +21,14 @@ use flamestore_report::regressions::{ALL_FUNCTIONS, InstanceCount, MeasuredChang
 
 use crate::ShareEstimate;
 use crate::amounts::LASTING_MS;
+use crate::contrast::CLEARLY_MORE;
 use crate::deploys::{Deploy, MIN_AGE_MS};
 use crate::finding::{Evidence, Finding};
 use crate::fleet::{Fleet, Load};
 use crate::function_shares::FunctionShares;
 use crate::history::{History, HistoryScope};
 use crate::reader::Reader;
-use crate::statistics::CLEAR_SCORE;
+use crate::statistics::{CLEAR_SCORE, LIKELY_SCORE};
 
 /// A version that is slower in all functions must cost this much more. Machines and processes of equal code differ by
 /// less, so a canary that needs a sixth more may only run on an older node.
@@ -49,7 +53,8 @@ pub(crate) async fn slower_everywhere<H: History>(
         return Ok(None);
     }
     let Some(error) = standard_error(reader, &overlap).await? else { return Ok(None) };
-    let is_clear = change.ln_1p() >= CLEAR_SCORE * error;
+    let min_score = if deploy.spread_change.is_some() { LIKELY_SCORE } else { CLEAR_SCORE };
+    let is_clear = change.ln_1p() >= min_score * error;
     Ok(is_clear.then(|| overlap.finding(change, error)))
 }
 
@@ -117,9 +122,10 @@ impl<'a> Overlap<'a> {
     /// new instances must also stay within 20 %.
     fn is_slower_throughout(&self) -> bool {
         let instances = self.loads_in(&self.scope).after.instances();
+        let min_change = if self.deploy.spread_change.is_some() { CLEARLY_MORE } else { MIN_CHANGE };
         self.scope.parts(3).iter().all(|third| {
             let is_stable = (self.loads_in(third).after.instances() - instances).abs() <= 0.2 * instances;
-            is_stable && self.change_in(third) >= MIN_CHANGE
+            is_stable && self.change_in(third) >= min_change
         })
     }
 
@@ -160,7 +166,10 @@ impl<'a> Overlap<'a> {
                 after: ShareEstimate { share: 1.0, error: 0.0 },
             },
             change,
-            measured: Some(MeasuredChange::new(whole_change, whole_change - explained, 0.0, explained)),
+            measured: Some(MeasuredChange {
+                at_equal_load: self.deploy.spread_change,
+                ..MeasuredChange::new(whole_change, whole_change - explained, 0.0, explained)
+            }),
             cost: before.per_instance() * change * after.instances(),
             instances: InstanceCount {
                 affected: (after.instances().round() as u32).max(1),

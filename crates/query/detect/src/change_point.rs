@@ -7,7 +7,7 @@ use flamestore_compare::Sides;
 use flamestore_model::time::{HOUR_MS, MINUTE_MS};
 
 use crate::fleet::usual_length;
-use crate::function_shares::Key;
+use crate::function_shares::Portion;
 use crate::grid::divide;
 use crate::history::{History, HistoryScope};
 use crate::reader::{Cell, Reader};
@@ -30,13 +30,13 @@ pub(crate) const RECOVERED_PART: f64 = 0.4;
 pub(crate) async fn locate_change<H: History>(
     reader: &mut Reader<'_, H>,
     mut scope: HistoryScope,
-    keys: &[Key],
+    portion: Portion<'_>,
     levels: Sides<f64>,
 ) -> Result<i64, H::Error> {
     loop {
         let step_ms = usual_length(scope.length(), PARTS);
         let parts = reader.cells(divide(&scope, step_ms)).await?;
-        let time_ms = best_boundary(&parts, keys, levels).unwrap_or(scope.until_ms);
+        let time_ms = best_boundary(&parts, portion, levels).unwrap_or(scope.until_ms);
         let narrowed = scope.during((time_ms - step_ms).max(scope.from_ms), (time_ms + step_ms).min(scope.until_ms));
         if step_ms <= 2 * PRECISION_MS || narrowed.length() >= scope.length() {
             return Ok(time_ms);
@@ -47,12 +47,12 @@ pub(crate) async fn locate_change<H: History>(
 
 /// Returns the start of the part from which on the samples favour the second level most, if they ever do. This is a
 /// cumulative sum from the end. Each part is clamped, so that a spike cannot outweigh the parts around it.
-fn best_boundary(parts: &[Cell], keys: &[Key], levels: Sides<f64>) -> Option<i64> {
+fn best_boundary(parts: &[Cell], portion: Portion<'_>, levels: Sides<f64>) -> Option<i64> {
     let mut sum = 0.0;
     let mut best_sum = 0.0;
     let mut best_ms = None;
     for Cell { scope, shares } in parts.iter().rev() {
-        sum += shares.samples * (progress(levels, shares.share(keys).value).clamp(-0.5, 1.5) - 0.5);
+        sum += shares.samples * (progress(levels, shares.share(portion).value).clamp(-0.5, 1.5) - 0.5);
         if sum > best_sum {
             best_sum = sum;
             best_ms = Some(scope.from_ms);

@@ -18,18 +18,21 @@ mod instances;
 mod measured;
 mod proposal;
 mod scatter;
+mod spread;
 
 use std::sync::Arc;
 
 use flamestore_compare::{Explanation, Located, MAX_CALLER_SHARE, Sides, runtime_work};
 use flamestore_flamegraph::Tree;
+use flamestore_model::senders::WarmUp;
 
 use crate::cause_site::Site;
 use crate::effects::{drop_explained_runtime, runtime_share};
 use crate::explain::{OwnCodeUse, explain, locate};
-use crate::function_shares::{FunctionShares, Key};
+use crate::function_shares::{FunctionShares, Key, Portion};
 use crate::grid::Grid;
 use crate::history::{History, HistoryScope};
+use crate::profiling::profiling_nodes;
 use crate::reader::{Reader, SideProfiles};
 use crate::statistics::Share;
 use crate::suspect::Suspect;
@@ -52,16 +55,23 @@ const MAX_CAUSES: usize = 8;
 /// No function differs by this factor between processes of equal code. A function that is slower in only some new
 /// instances looks like their variation, unless its share grows by half in all of them together.
 pub(crate) const GROSS_RATIO: f64 = 1.5;
+/// An instance costs clearly more if its cost has grown by this part. Weaker evidence counts from this size on: the largest
+/// place of a deploy that has changed all functions, a [`spread`] growth, and the work of a profiler.
+pub const CLEARLY_MORE: f64 = 0.1;
 
 #[derive(Debug)]
 pub(crate) struct Contrast {
     pub(crate) windows: Sides<Window>,
     pub(crate) shares: Sides<Arc<FunctionShares>>,
     pub(crate) suspects: Vec<Suspect>,
+    /// A large growth of many functions together, which may include the suspects.
+    pub(crate) spread: Option<Suspect>,
     /// The functions of the first side that were renamed or inlined.
     pub(crate) moved: Vec<Key>,
     /// The ratio between the sides of what the unchanged stacks cost in an instance.
     pub(crate) load_ratio: f64,
+    /// The warm-up that the new processes of a deploy need.
+    pub(crate) warm_up: WarmUp,
     /// The second side has only processes that still compile their code, so its cost says nothing about the later one.
     pub(crate) is_warming_up: bool,
     /// The first side may include a slow warm-up, whose end would look like a saving at equal load.
@@ -91,8 +101,10 @@ impl Contrast {
             windows,
             shares,
             suspects: Vec::new(),
+            spread: None,
             moved: Vec::new(),
             load_ratio: 1.0,
+            warm_up: WarmUp::Quick,
             is_warming_up: false,
             has_cold_baseline: false,
             runtime: Sides::default(),
@@ -104,9 +116,17 @@ impl Contrast {
         contrast.moved = contrast.moved_functions(&explanation);
         contrast.load_ratio = contrast.load_ratio_at(explanation.scale);
         let is_runtime = trees.as_ref().map(runtime_work);
-        let proposal =
-            Proposal { contrast: &contrast, grid, trees: trees.as_ref(), is_runtime: &is_runtime, explanation };
+        let proposal = Proposal {
+            contrast: &contrast,
+            grid,
+            trees: trees.as_ref(),
+            is_runtime: &is_runtime,
+            is_profiling: trees.as_ref().map(profiling_nodes),
+            explanation,
+        };
+        let spread = proposal.spread_growth();
         let hypotheses = contrast.hypotheses(reader, proposal);
+        contrast.spread = spread;
         contrast.runtime = contrast.runtime_beside(&hypotheses, &trees, &is_runtime);
         // The instances are read next, and need the memory.
         drop(trees);
@@ -186,13 +206,15 @@ impl Contrast {
         self.shares.before.samples >= MIN_SAMPLES && self.shares.after.samples >= MIN_SAMPLES
     }
 
-    pub(crate) fn shares_of(&self, keys: &[Key]) -> Sides<Share> {
-        self.shares.as_ref().map(|side| side.share(keys))
+    pub(crate) fn shares_of<'a>(&self, portion: impl Into<Portion<'a>>) -> Sides<Share> {
+        let portion = portion.into();
+        self.shares.as_ref().map(|side| side.share(portion))
     }
 
     /// Returns the change of the share of some keys.
-    pub(crate) fn rise(&self, keys: &[Key]) -> f64 {
-        self.shares.after.share(keys).value - self.shares.before.share(keys).value
+    pub(crate) fn rise<'a>(&self, portion: impl Into<Portion<'a>>) -> f64 {
+        let Sides { before, after } = self.shares_of(portion);
+        after.value - before.value
     }
 
     pub(crate) fn scopes(&self) -> Sides<HistoryScope> {

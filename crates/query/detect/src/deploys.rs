@@ -22,10 +22,11 @@ pub(crate) mod replacements;
 mod warm_up;
 
 use flamestore_compare::Sides;
+use flamestore_model::senders::WarmUp;
 use flamestore_model::time::MINUTE_MS;
 
 use crate::canary::{self, slower_everywhere};
-use crate::contrast::{Contrast, LOWER_LOAD};
+use crate::contrast::{Contrast, LOWER_LOAD, MIN_SAMPLES};
 use crate::finding::Finding;
 use crate::fleet::{Fleet, VersionSpan};
 use crate::function_shares::Key;
@@ -37,6 +38,7 @@ use crate::window::{SIDE_MS, Window, Windows};
 pub(crate) use attribution::MIN_EARLY_CHANGE;
 use attribution::{belongs_to_version, is_restored_by_rollback, is_taken_over};
 use replacements::{Restart, Restarts};
+pub(crate) use warm_up::WarmUps;
 
 /// Maximum number of deploys that are compared. The latest ones are.
 pub const MAX_DEPLOYS: usize = 150;
@@ -59,6 +61,16 @@ pub(crate) struct Deploys {
     pub(crate) compared: Vec<Deploy>,
     /// One still runs, and is too young for a comparison or is still warming up. Or a restart is just ending.
     pub(crate) has_young: bool,
+    /// The latest one that still runs, unless it is a rollback.
+    pub(crate) running: Option<RunningDeploy>,
+    pub(crate) warm_ups: WarmUps,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct RunningDeploy {
+    pub(crate) age_ms: i64,
+    /// Its instances have too few samples for a comparison, as an idle canary has.
+    pub(crate) lacks_samples: bool,
 }
 
 /// The replacement of one version by another, or a restart.
@@ -71,6 +83,8 @@ pub(crate) struct Deploy {
     has_other_change: bool,
     /// The part of the cost of a new instance that is work which old instances did before.
     pub(crate) taken_over: f64,
+    /// The part that a [spread growth](Contrast::spread) adds, if it came with the version and the suspects have less than half of it.
+    pub(crate) spread_change: Option<f64>,
 }
 
 /// A deploy at which the load or the cost of an instance has changed a lot. That can hide a regression.
@@ -91,12 +105,20 @@ pub(crate) async fn compare<H: History>(
 ) -> Result<Deploys, H::Error> {
     let fleet = windows.fleet;
     let Restarts { completed, has_one_ending } = replacements::restarts(reader.history, fleet).await?;
-    let mut deploys = Deploys { compared: Vec::new(), has_young: has_one_ending };
+    let warm_ups = WarmUps::of_versions(fleet, reader.measure.warm_up);
+    let mut deploys = Deploys { compared: Vec::new(), has_young: has_one_ending, running: None, warm_ups };
     for mut succession in successions(fleet, completed) {
         succession.skip_unjudged_baseline(fleet, &deploys.compared);
         let deploy = compare_spans(reader, windows, grid, &succession).await?;
         let is_judged = deploy.as_ref().is_some_and(|it| it.contrast.has_samples() && !it.contrast.is_warming_up);
-        deploys.has_young |= !is_judged && succession.awaits_verdict(fleet);
+        if let Some(age_ms) = succession.age_if_running(fleet) {
+            deploys.has_young |= !is_judged && age_ms < steps::MIN_AGE_MS;
+            let lacks_samples = deploy.as_ref().is_some_and(|it| it.contrast.shares.after.samples < MIN_SAMPLES);
+            deploys.running = Some(RunningDeploy { age_ms, lacks_samples });
+        }
+        if deploy.as_ref().map_or(reader.measure.warm_up, |it| it.contrast.warm_up) == WarmUp::Slow {
+            deploys.warm_ups.add(fleet, &succession);
+        }
         deploys.compared.extend(deploy);
     }
     Ok(deploys)
@@ -143,11 +165,11 @@ impl Succession {
         self.parts.is_none() && !fleet.is_rollback(new, old)
     }
 
-    /// Returns whether its new instances are young and still run. A rollback goes to a version that is known.
-    fn awaits_verdict(&self, fleet: &Fleet) -> bool {
+    /// Returns the age of its new instances if they still run. A rollback has none, because it goes to a version that is known.
+    fn age_if_running(&self, fleet: &Fleet) -> Option<i64> {
         let new = self.spans(fleet).after;
         let is_new = self.parts.is_some() || self.is_new_version(fleet);
-        is_new && !fleet.continues_after(new.until_ms) && new.until_ms - new.from_ms < steps::MIN_AGE_MS
+        (is_new && !fleet.continues_after(new.until_ms)).then_some(new.until_ms - new.from_ms)
     }
 }
 
@@ -156,7 +178,7 @@ pub(crate) async fn regressions<H: History>(
     reader: &mut Reader<'_, H>,
     fleet: &Fleet,
     grid: &Grid,
-    deploys: &[Deploy],
+    Deploys { compared: deploys, warm_ups, .. }: &Deploys,
 ) -> Result<Vec<Finding>, H::Error> {
     let mut found: Vec<Finding> = Vec::new();
     for (index, deploy) in deploys.iter().enumerate() {
@@ -168,7 +190,8 @@ pub(crate) async fn regressions<H: History>(
             if !was_reported && is_restored_by_rollback(reader, fleet, deploy, suspect).await? {
                 continue;
             }
-            found.extend(duration::finding(reader, fleet, grid, deploy, &deploys[index + 1..], suspect).await?);
+            let timeline = warm_ups.remove_from(grid.timeline(suspect.portion()));
+            found.extend(duration::finding(reader, fleet, timeline, deploy, &deploys[index + 1..], suspect).await?);
         }
     }
     Ok(found)
@@ -216,7 +239,13 @@ async fn compare_from<H: History>(
         return Ok(None);
     }
     let contrast = warm_up::contrast(reader, windows, grid, spans, first).await?;
-    let mut deploy = Deploy { succession: succession.clone(), contrast, has_other_change: false, taken_over: 0.0 };
+    let mut deploy = Deploy {
+        succession: succession.clone(),
+        contrast,
+        has_other_change: false,
+        taken_over: 0.0,
+        spread_change: None,
+    };
     for suspect in std::mem::take(&mut deploy.contrast.suspects) {
         if is_taken_over(reader, fleet, &deploy, &suspect).await? {
             deploy.taken_over += suspect.change;
@@ -225,6 +254,13 @@ async fn compare_from<H: History>(
         } else {
             deploy.has_other_change |= suspect.is_certain;
         }
+    }
+    if let Some(spread) = deploy.contrast.spread.take()
+        && deploy.explained_change() < spread.change / 2.0
+        && !is_taken_over(reader, fleet, &deploy, &spread).await?
+        && belongs_to_version(reader, fleet, grid, &deploy, &spread).await?
+    {
+        deploy.spread_change = Some(spread.change);
     }
     Ok(Some(deploy))
 }

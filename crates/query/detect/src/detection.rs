@@ -10,15 +10,14 @@
 //! Findings of the same cause are then joined, and work of the runtime becomes an effect of its cause.
 
 use flamestore_model::time::{DAY_MS, HOUR_MS, MINUTE_MS};
-use flamestore_report::regressions::{RegressionKind, SAME_START_MS};
-use serde::{Deserialize, Serialize};
+use flamestore_report::regressions::{RegressionKind, SAME_START_MS, Sufficiency};
 
 use crate::amounts::episodes::Episodes;
 use crate::amounts::{self, creep, locks, shares, waiting};
 use crate::change_point::MIN_DURATION_MS;
 use crate::contrast::MIN_SAMPLES;
 use crate::deploys::replacements::has_turnover;
-use crate::deploys::{Deploy, Deploys, LoadChange};
+use crate::deploys::{Deploy, LoadChange, WarmUps};
 use crate::effects::with_effects;
 use crate::finding::{Evidence, Finding};
 use crate::fleet::Fleet;
@@ -44,6 +43,8 @@ pub struct Detection<E> {
     /// The steps that hold at the end of the range, and are too young to be judged. The most expensive one is first.
     pub young: Vec<Finding>,
     pub sufficiency: Sufficiency,
+    /// The time for which the latest deploy or restart has run, if it still does and is no rollback.
+    pub deploy_age_ms: Option<i64>,
     /// Not all episodes were examined.
     pub has_more_episodes: bool,
     /// The error that has ended the search for episodes and creeps. Alerts and gates depend on the regressions, so
@@ -62,6 +63,7 @@ impl<E> Detection<E> {
             notices: Vec::new(),
             young: Vec::new(),
             sufficiency,
+            deploy_age_ms: None,
             has_more_episodes: false,
             notices_error: None,
             load_change: None,
@@ -74,20 +76,6 @@ impl<E> Detection<E> {
         let list = if found.is_notice() { &mut self.notices } else { &mut self.regressions };
         list.push(found);
     }
-}
-
-/// Whether the absence of regressions means something.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Sufficiency {
-    Enough,
-    #[default]
-    NoData,
-    /// There is no baseline yet.
-    TooShort,
-    TooFewSamples,
-    /// The instances of the latest deploy or restart have not run long enough.
-    YoungDeploy,
 }
 
 /// Returns the findings that were in effect at some time of a range. They may have begun up to [`BASELINE_MS`] before
@@ -115,7 +103,9 @@ pub async fn detect<H: History>(
     detection.notices = select(detection.notices, measure.method, from_ms);
     detection.young = select(joined(detection.young), measure.method, from_ms);
     detection.young.retain(|young| !detection.regressions.iter().any(|known| is_part_of(young, known)));
-    if !detection.regressions.is_empty() && detection.sufficiency != Sufficiency::YoungDeploy {
+    // The finding of an earlier change says nothing about the latest deploy.
+    let has_unjudged_deploy = matches!(detection.sufficiency, Sufficiency::YoungDeploy | Sufficiency::IdleDeploy);
+    if !detection.regressions.is_empty() && !has_unjudged_deploy {
         detection.sufficiency = Sufficiency::Enough;
     }
     Ok(detection)
@@ -184,16 +174,18 @@ async fn of_shares<H: History>(
     }
     let grid = Grid::read(reader, fleet).await?;
     let windows = Windows::new(fleet, &grid);
-    let Deploys { compared: deploys, has_young } = deploys::compare(reader, windows, &grid).await?;
+    let deploys = deploys::compare(reader, windows, &grid).await?;
     let mut found = deploys::regressions(reader, fleet, &grid, &deploys).await?;
     let steps = steps::find(reader, windows, &grid, &deploys).await?;
     found.extend(steps.lasting);
-    let sufficiency = match sufficiency_of_shares(fleet, &grid, &deploys) {
-        Sufficiency::Enough if has_young => Sufficiency::YoungDeploy,
+    let sufficiency = match sufficiency_of_shares(fleet, &grid, &deploys.compared) {
+        Sufficiency::Enough if deploys.has_young => Sufficiency::YoungDeploy,
+        Sufficiency::Enough if deploys.running.is_some_and(|deploy| deploy.lacks_samples) => Sufficiency::IdleDeploy,
         other => other,
     };
-    let mut detection = Detection { young: steps.young, ..Detection::of(Vec::new(), sufficiency) };
-    match episodes_and_creeps(reader, fleet, &grid, from_ms, &found).await {
+    let deploy_age_ms = deploys.running.map(|deploy| deploy.age_ms);
+    let mut detection = Detection { young: steps.young, deploy_age_ms, ..Detection::of(Vec::new(), sufficiency) };
+    match episodes_and_creeps(reader, fleet, &grid, &deploys.warm_ups, from_ms, &found).await {
         Ok(notices) => {
             detection.notices = notices.found;
             detection.has_more_episodes = notices.has_more_episodes;
@@ -201,9 +193,9 @@ async fn of_shares<H: History>(
         Err(error) => detection.notices_error = Some(error),
     }
     detection.notices.extend(joined(found.extract_if(.., |one| one.is_notice()).collect()));
-    let latest = deploys.last().filter(|deploy| deploy.contrast.windows.after.scope.until_ms > from_ms);
+    let latest = deploys.compared.last().filter(|deploy| deploy.contrast.windows.after.scope.until_ms > from_ms);
     detection.load_change = latest.and_then(|deploy| deploy.load_change(fleet));
-    Ok(Detection { regressions: found, unexplained: unexplained::deploys(fleet, &deploys), ..detection })
+    Ok(Detection { regressions: found, unexplained: unexplained::deploys(fleet, &deploys.compared), ..detection })
 }
 
 fn sufficiency_of_shares(fleet: &Fleet, grid: &Grid, deploys: &[Deploy]) -> Sufficiency {
@@ -233,13 +225,14 @@ async fn episodes_and_creeps<H: History>(
     reader: &mut Reader<'_, H>,
     fleet: &Fleet,
     grid: &Grid,
+    warm_ups: &WarmUps,
     from_ms: i64,
     known: &[Finding],
 ) -> Result<Notices, H::Error> {
     let is_known = |cell: &HistoryScope| known.iter().any(|one| starts_near(one, cell));
     let mut rises = Episodes::of_shares(fleet, grid).rises(reader, from_ms, is_known).await?;
     // A share that rises with a deploy is left to the comparison of versions.
-    rises.examined.retain(|rise| !rise.is_deploy());
+    rises.examined.retain(|rise| !rise.is_deploy() && !warm_ups.may_include(rise.since_ms));
     let mut found = amounts::findings(reader, fleet, rises.examined, shares::risen_places).await?;
     found.retain(|one| one.ended_ms.unwrap_or(fleet.whole.until_ms) - one.since_ms < MIN_DURATION_MS);
 
@@ -279,15 +272,16 @@ fn joined(mut found: Vec<Finding>) -> Vec<Finding> {
     kept
 }
 
-/// Returns whether a later finding is the first one again. It is not if it raises the function further, as from 10 to 20 %
-/// after a rise from 5 to 10 %, and has another version, another time or a larger size.
+/// Returns whether a later finding is the first one again. It is not if it raises the function further, and has another version,
+/// another time or a larger size.
 fn is_repeated_by(first: &Finding, later: &Finding) -> bool {
-    let is_further = later.shares.before.share > (first.shares.before.share + first.shares.after.share) / 2.0;
     let is_step = matches!(later.evidence, Evidence::Share { .. });
-    let is_own_step =
-        is_step && (!first.identity().is_of_same_change(&later.identity()) || later.change > first.change);
-    let is_new = is_further && (first.version != later.version || is_own_step);
-    first.identity().is_continued_by(&later.identity()) && !is_new
+    let is_larger = later.change > first.change;
+    let first = first.identity();
+    let later = later.identity();
+    let is_own_step = is_step && (later.is_step_on_top_of(&first) || (later.raises_further(&first) && is_larger));
+    let is_own_deploy = later.raises_further(&first) && first.version != later.version;
+    first.is_continued_by(&later) && !is_own_step && !is_own_deploy
 }
 
 /// Returns whether a new finding is the return of an ended one, or the larger part of the same step.

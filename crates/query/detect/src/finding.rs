@@ -11,6 +11,7 @@ use flamestore_report::traffic::TrafficChange;
 use serde::{Deserialize, Serialize};
 
 use crate::effects::is_of_runtime;
+use crate::function_shares::Key;
 use crate::history::HistoryScope;
 use stored::StoredFinding;
 
@@ -37,6 +38,8 @@ pub struct Finding {
     pub ended_ms: Option<i64>,
     /// The shares of the function with its callees.
     pub shares: Sides<ShareEstimate>,
+    /// The functions of larger causes whose growth would hide its own. The shares are parts of the other stacks.
+    pub beside: Vec<Key>,
     /// The part that it adds to the cost of an affected instance, at equal load.
     pub change: f64,
     /// The change of the cost of an affected instance, and its parts. Waiting and leaks have none.
@@ -109,9 +112,10 @@ impl Finding {
 
     /// Returns whether it is only listed, because its evidence is too weak for an alert or it has another reason.
     pub fn is_notice(&self) -> bool {
-        if self.notice_reason.is_some() {
-            return true;
-        }
+        self.notice_reason.is_some() || self.has_weak_evidence()
+    }
+
+    pub fn has_weak_evidence(&self) -> bool {
         match &self.evidence {
             Evidence::Episode | Evidence::Creep => true,
             Evidence::Share { is_certain, .. } => !is_certain || self.is_step_of_scheduler(),
@@ -156,6 +160,8 @@ impl Finding {
             version: self.version.as_deref(),
             since_ms: self.since_ms,
             ended_ms: self.ended_ms,
+            share_before: self.shares.before.share,
+            share_after: self.shares.after.share,
             is_leak: self.leak().is_some(),
             is_gradual: self.evidence == Evidence::Creep,
         }

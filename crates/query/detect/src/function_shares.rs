@@ -13,6 +13,7 @@
 use flamestore_compare::{StackSet, sample_value};
 use flamestore_flamegraph::Tree;
 use foldhash::{HashMap, HashMapExt};
+use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::statistics::Share;
@@ -28,8 +29,8 @@ const MAX_KEYS: usize = 20_000;
 
 /// The hash of a [`StackSet`]. It is the same in every process. Its two lowest bits are 0 for a total, 1 for a self
 /// value, and 2 for a call.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub(crate) struct Key(pub(crate) u64);
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Key(pub(crate) u64);
 
 impl Key {
     pub(crate) fn total(function: &str) -> Key {
@@ -58,6 +59,22 @@ impl Key {
 
     pub(crate) fn is_self_value(self) -> bool {
         self.0 & 3 == 1
+    }
+}
+
+/// The stacks of some keys, as a part of all stacks except those of `beside`.
+///
+/// If one function goes from 10 to 60 of 100, and a second one from 10 to 15, the share of the second falls from 10 to 9.7 %.
+/// Beside the first, it rises from 11 to 16 %, and keeps that share when the first is fixed.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Portion<'a> {
+    pub(crate) keys: &'a [Key],
+    pub(crate) beside: &'a [Key],
+}
+
+impl<'a, K: AsRef<[Key]> + ?Sized> From<&'a K> for Portion<'a> {
+    fn from(keys: &'a K) -> Self {
+        Portion { keys: keys.as_ref(), beside: &[] }
     }
 }
 
@@ -101,10 +118,14 @@ impl FunctionShares {
     }
 
     /// Returns the share of some keys together.
-    pub(crate) fn share(&self, keys: &[Key]) -> Share {
+    pub(crate) fn share<'a>(&self, portion: impl Into<Portion<'a>>) -> Share {
+        let Portion { keys, beside } = portion.into();
+        Share { value: self.sum_of(keys), samples: self.samples }.of_part((1.0 - self.sum_of(beside)).max(MIN_SHARE))
+    }
+
+    fn sum_of(&self, keys: &[Key]) -> f64 {
         let positions = keys.iter().filter_map(|key| self.keys.binary_search(key).ok());
-        let value = positions.fold(0.0, |sum, at| sum + f64::from(self.shares[at]));
-        Share { value: value.min(1.0), samples: self.samples }
+        positions.fold(0.0, |sum, at| sum + f64::from(self.shares[at])).min(1.0)
     }
 
     /// Returns the sum of some keys, in the unit of the tree.

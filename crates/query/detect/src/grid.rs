@@ -8,10 +8,10 @@ use std::collections::BTreeSet;
 use flamestore_model::time::HOUR_MS;
 
 use crate::fleet::{Fleet, floor_to, usual_length};
-use crate::function_shares::Key;
+use crate::function_shares::{Key, Portion};
 use crate::history::{History, HistoryScope};
 use crate::reader::{Cell, Reader};
-use crate::statistics::excess_variance;
+use crate::statistics::{Share, excess_variance};
 use crate::timeline::{Point, Timeline};
 
 /// Maximum number of cells that are shorter than an hour.
@@ -78,12 +78,11 @@ impl Grid {
     }
 
     /// Returns the share of some keys in each cell.
-    pub(crate) fn timeline(&self, keys: &[Key]) -> Timeline {
-        let points = self.cells.iter().map(|Cell { scope, shares }| Point {
-            from_ms: scope.from_ms,
-            until_ms: scope.until_ms,
-            value: shares.share(keys).value,
-            samples: shares.samples,
+    pub(crate) fn timeline<'a>(&self, portion: impl Into<Portion<'a>>) -> Timeline {
+        let portion = portion.into();
+        let points = self.cells.iter().map(|Cell { scope, shares }| {
+            let Share { value, samples } = shares.share(portion);
+            Point { from_ms: scope.from_ms, until_ms: scope.until_ms, value, samples }
         });
         Timeline { step_ms: self.step_ms, points: points.collect() }
     }

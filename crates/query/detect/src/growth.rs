@@ -25,8 +25,9 @@ use flamestore_report::INTERVAL_SCORE;
 use flamestore_report::regressions::InstanceCount;
 
 use crate::ShareEstimate;
+use crate::Sufficiency;
 use crate::deploys::start_of;
-use crate::detection::{Detection, Sufficiency};
+use crate::detection::Detection;
 use crate::extent::{AffectedInstances, extent};
 use crate::finding::{Evidence, Finding, LeakEvidence};
 use crate::fleet::{Fleet, VersionSpan};

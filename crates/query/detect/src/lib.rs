@@ -11,7 +11,7 @@
 //! - **Slower functions.** `deploys` and `steps` find the times of changes, and `window` two sides for each. `contrast`
 //!   names the causes, and tests them against the noise. `change_point` finds their exact start and end.
 //! - **Around a cause.** `cause_site` finds its own code, `effects` the work of the runtime that it causes, and
-//!   `allocations` the cause of more garbage collection.
+//!   `allocations` the cause of more garbage collection. `profiling` tells the work of a profiler from that of the program.
 //! - **All functions.** `canary` finds a version that is slower than the one beside it. `unexplained` lists the deploys
 //!   that only counts of requests can judge.
 //! - **Waiting, episodes and a creep.** `amounts` finds the `places` that have multiplied.
@@ -44,6 +44,7 @@ mod old_generation;
 mod onset;
 mod places;
 mod pre_check;
+mod profiling;
 mod ramp;
 mod reader;
 mod recheck;
@@ -58,15 +59,17 @@ mod window;
 
 pub use allocations::{Allocator, allocator};
 pub use canary::MIN_CHANGE as MIN_CHANGE_OF_ALL;
+pub use contrast::CLEARLY_MORE as MIN_SPREAD_CHANGE;
 pub use deploys::{LoadChange, MAX_DEPLOYS};
-pub use detection::{BASELINE_MS, Detection, Sufficiency, detect};
+pub use detection::{BASELINE_MS, Detection, detect};
 pub use finding::{Evidence, Finding, LeakEvidence};
-pub use flamestore_report::regressions::ShareEstimate;
+pub use flamestore_report::regressions::{ShareEstimate, Sufficiency};
 pub use fleet::{Rollout, rollouts, usual_length};
 pub use growth_report::{Growth, LeakSides, growth_report};
 pub use history::{
     History, HistoryScope, InstanceSpan, InstanceTimelines, LoadPoint, Method, ValueMeaning, VersionSeries,
 };
 pub use pre_check::PreCheck;
+pub use profiling::profiling_nodes;
 pub use recheck::{Recheck, recheck};
 pub use steps::MIN_AGE_MS as MIN_AGE_OF_STEP_MS;

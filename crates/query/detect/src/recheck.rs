@@ -7,7 +7,7 @@
 //! |---|---|---|
 //! | a share | the function has half of the rise | it has less than 35 % of it, beyond sampling |
 //! | waiting | the function has a quarter of the rise | it has less |
-//! | all functions | both versions run, and the new one costs 10 % more | that is not so |
+//! | all functions | both versions run, and the new one costs 10 % more, or half of a smaller size | that is not so |
 //! | a leak | its version runs, or the function has half of the rise | a fast growth stands still |
 //!
 //! All other cases are unknown, and left to the full analysis.
@@ -23,7 +23,7 @@ use crate::amounts::{locks, waiting};
 use crate::contrast::MIN_SAMPLES;
 use crate::finding::{Evidence, Finding, LeakEvidence};
 use crate::fleet::{Fleet, VersionSpan};
-use crate::function_shares::Key;
+use crate::function_shares::{Key, Portion};
 use crate::history::{History, HistoryScope, Method, ValueMeaning};
 use crate::lives::MIN_LIFE_MS;
 use crate::pre_check::WINDOW_MS;
@@ -118,7 +118,7 @@ impl<'a, H: History> Recent<'a, H> {
         let restarted_ms = if known.is_restart { known.scopes.after.from_ms } else { i64::MIN };
         let scope = span.scope(self.scope.from_ms.max(restarted_ms), self.scope.until_ms);
         let shares = shares_of(self.history, self.measure, scope).await?;
-        Ok(shares.share(&[Key::total(&known.function_label())]))
+        Ok(shares.share(Portion { keys: &[Key::total(&known.function_label())], beside: &known.beside }))
     }
 
     async fn of_waiting(&self, known: &Finding, waiting: Waiting, newest: &VersionSpan) -> Result<Recheck, H::Error> {
@@ -141,8 +141,9 @@ impl<'a, H: History> Recent<'a, H> {
 
     fn of_all_functions(&self, known: &Finding) -> Recheck {
         let cost = |span| self.fleet.load(span, self.scope.from_ms, self.scope.until_ms).per_instance();
+        let min_change = known.change.min(canary::MIN_CHANGE) / 2.0;
         match (self.span_of(&known.previous_version), self.span_of(&known.version)) {
-            (Some(old), Some(new)) if cost(new) >= (1.0 + canary::MIN_CHANGE / 2.0) * cost(old) => Recheck::Holds,
+            (Some(old), Some(new)) if cost(new) >= (1.0 + min_change) * cost(old) => Recheck::Holds,
             _ => Recheck::Ended,
         }
     }

@@ -2,7 +2,8 @@
 //!
 //! 1. [`rises`] finds the lasting rises of shares in the grid. Those that a rollout explains are dropped.
 //! 2. The time of each rise is located to some minutes, the clearest rise first.
-//! 3. A [`Contrast`] compares the profiles before and after that time, within one version.
+//! 3. A [`Contrast`] compares the profiles before and after that time, within one version and outside of its
+//!    [warm-ups](crate::deploys::WarmUps).
 //! 4. A suspect is a finding unless it is a spike, a daily job, the end of a dip, the work of each morning or a new
 //!    name. Until it has lasted for [`MIN_AGE_MS`], it can still be a spike, and is only a *young* step.
 //!
@@ -20,10 +21,10 @@ use flamestore_model::time::{DAY_MS, MINUTE_MS};
 
 use crate::change_point::{MIN_DURATION_MS, PRECISION_MS, RECOVERED_PART, ends_dip, locate_change, recovery};
 use crate::contrast::{Contrast, Exposure};
-use crate::deploys::Deploy;
+use crate::deploys::{Deploys, WarmUps};
 use crate::finding::Finding;
 use crate::fleet::{Fleet, VersionSpan};
-use crate::function_shares::Key;
+use crate::function_shares::{Key, Portion};
 use crate::grid::Grid;
 use crate::history::{History, HistoryScope};
 use crate::pre_check::WINDOW_MS;
@@ -54,9 +55,10 @@ pub(crate) async fn find<H: History>(
     reader: &mut Reader<'_, H>,
     windows: Windows<'_>,
     grid: &Grid,
-    deploys: &[Deploy],
+    deploys: &Deploys,
 ) -> Result<Steps, H::Error> {
     let fleet = windows.fleet;
+    let spans = deploys.warm_ups.warm_spans(fleet);
     let mut rises = Vec::from_iter(grid.keys(MIN_CAUSE).into_iter().flat_map(|key| lasting_rises(grid, key)));
     rises.retain(|rise| !is_of_deploy(fleet, deploys, rise));
     rises.sort_by(|a, b| b.score.total_cmp(&a.score));
@@ -76,33 +78,56 @@ pub(crate) async fn find<H: History>(
         if located > MAX_LOCATED || contrasts.len() >= MAX_COMPARED {
             break;
         }
-        let time_ms = locate_change(reader, rise.scope.clone(), &[rise.key], rise.levels).await?;
-        let Some(sides) = sides_around(windows, time_ms, PRECISION_MS) else { continue };
+        let time_ms = locate_change(reader, rise.scope.clone(), Portion::from(&[rise.key]), rise.levels).await?;
+        let Some(sides) = sides_around(windows, &spans, time_ms, PRECISION_MS) else { continue };
         if contrasts.iter().any(|contrast| contrast.windows.after.scope == sides.after.scope) {
             continue;
         }
         let contrast = Contrast::read(reader, grid, sides).await?;
-        for suspect in &contrast.suspects {
-            match confirm(reader, fleet, grid, &contrast, suspect).await? {
-                Some(step) if age_ms(fleet, step.since_ms) < MIN_AGE_MS => found.young.push(step),
-                step => found.lasting.extend(step),
-            }
-        }
+        found.add(reader, fleet, grid, &deploys.warm_ups, &contrast).await?;
         contrasts.push(contrast);
     }
-    found.young.extend(causes_of_jump(reader, windows, grid).await?);
+    let beside_warm_ups = Vec::from_iter(deploys.compared.iter().flat_map(|deploy| deploy.times_beside_warm_up(fleet)));
+    for time_ms in beside_warm_ups.into_iter().rev().take(MAX_COMPARED - contrasts.len()) {
+        if let Some(sides) = sides_around(windows, &spans, time_ms, PRECISION_MS) {
+            let contrast = Contrast::read(reader, grid, sides).await?;
+            found.add(reader, fleet, grid, &deploys.warm_ups, &contrast).await?;
+        }
+    }
+    found.young.extend(causes_of_jump(reader, windows, &spans, grid).await?);
     Ok(found)
+}
+
+impl Steps {
+    /// Adds those suspects of a contrast that are not harmless.
+    async fn add<H: History>(
+        &mut self,
+        reader: &mut Reader<'_, H>,
+        fleet: &Fleet,
+        grid: &Grid,
+        warm_ups: &WarmUps,
+        contrast: &Contrast,
+    ) -> Result<(), H::Error> {
+        for suspect in &contrast.suspects {
+            match confirm(reader, fleet, grid, warm_ups, contrast, suspect).await? {
+                Some(step) if age_ms(fleet, step.since_ms) < MIN_AGE_MS => self.young.push(step),
+                step => self.lasting.extend(step),
+            }
+        }
+        Ok(())
+    }
 }
 
 /// Returns the young steps behind a jump of the cost that still holds. More load has none.
 async fn causes_of_jump<H: History>(
     reader: &mut Reader<'_, H>,
     windows: Windows<'_>,
+    spans: &[VersionSpan],
     grid: &Grid,
 ) -> Result<Vec<Finding>, H::Error> {
     let fleet = windows.fleet;
     let Some(since_ms) = jump::start(fleet) else { return Ok(Vec::new()) };
-    let Some(sides) = sides_around(windows, since_ms, 0) else { return Ok(Vec::new()) };
+    let Some(sides) = sides_around(windows, spans, since_ms, 0) else { return Ok(Vec::new()) };
     // The first minutes of a version are no baseline.
     if sides.before.load.covered_ms < WINDOW_MS as f64 {
         return Ok(Vec::new());
@@ -116,8 +141,8 @@ fn latest_minutes(fleet: &Fleet) -> HistoryScope {
     HistoryScope::all(fleet.whole.until_ms - WINDOW_MS, fleet.whole.until_ms)
 }
 
-fn is_of_deploy(fleet: &Fleet, deploys: &[Deploy], rise: &ShareRise) -> bool {
-    deploys.iter().any(|deploy| deploy.explains_rise(fleet, rise.key, &rise.scope, rise.size()))
+fn is_of_deploy(fleet: &Fleet, deploys: &Deploys, rise: &ShareRise) -> bool {
+    deploys.compared.iter().any(|deploy| deploy.explains_rise(fleet, rise.key, &rise.scope, rise.size()))
 }
 
 /// Keeps the order of some rises, except that those beyond [`MAX_LOCATED_TOGETHER`] at one time come last.
@@ -143,8 +168,8 @@ fn shows(contrast: &Contrast, rise: &ShareRise) -> bool {
 }
 
 /// The sides leave out `margin_ms` before and after the time.
-fn sides_around(windows: Windows<'_>, time_ms: i64, margin_ms: i64) -> Option<Sides<Window>> {
-    let span = span_around(windows.fleet, time_ms, margin_ms)?;
+fn sides_around(windows: Windows<'_>, spans: &[VersionSpan], time_ms: i64, margin_ms: i64) -> Option<Sides<Window>> {
+    let span = span_around(windows.fleet, spans, time_ms, margin_ms)?;
     Some(Sides {
         before: windows.ending_at(span, time_ms - margin_ms),
         after: windows.starting_at(span, time_ms + margin_ms),
@@ -152,12 +177,12 @@ fn sides_around(windows: Windows<'_>, time_ms: i64, margin_ms: i64) -> Option<Si
 }
 
 /// Returns the span with the most data on both sides of a time, or of the gap that ends at it.
-fn span_around(fleet: &Fleet, time_ms: i64, margin_ms: i64) -> Option<&VersionSpan> {
+fn span_around<'a>(fleet: &Fleet, spans: &'a [VersionSpan], time_ms: i64, margin_ms: i64) -> Option<&'a VersionSpan> {
     let last_ms = fleet.last_before(time_ms - margin_ms)?;
     let before = |span: &VersionSpan| fleet.load(span, last_ms + margin_ms - MIN_DURATION_MS, last_ms).instance_ms;
     let after = |span: &VersionSpan| fleet.load(span, time_ms + margin_ms, time_ms + MIN_DURATION_MS).instance_ms;
     let size = |span: &VersionSpan| before(span).min(after(span));
-    fleet.spans.iter().filter(|span| size(span) > 0.0).max_by(|a, b| size(a).total_cmp(&size(b)))
+    spans.iter().filter(|span| size(span) > 0.0).max_by(|a, b| size(a).total_cmp(&size(b)))
 }
 
 /// Returns the finding of a suspect, or `None` if it is harmless.
@@ -165,17 +190,18 @@ async fn confirm<H: History>(
     reader: &mut Reader<'_, H>,
     fleet: &Fleet,
     grid: &Grid,
+    warm_ups: &WarmUps,
     contrast: &Contrast,
     suspect: &Suspect,
 ) -> Result<Option<Finding>, H::Error> {
     let Sides { before, after } = &contrast.windows;
     // The time of the contrast was found for another key, which may have risen a little earlier or later.
     let both_sides = after.scope.during(before.scope.from_ms, after.scope.until_ms);
-    let since_ms = locate_change(reader, both_sides, &suspect.keys, suspect.levels).await?;
+    let since_ms = locate_change(reader, both_sides, suspect.portion(), suspect.levels).await?;
     if is_harmless(fleet, grid, contrast, suspect, since_ms) {
         return Ok(None);
     }
-    let ended_ms = time_of_end(reader, fleet, &grid.timeline(&suspect.keys), since_ms, suspect).await?;
+    let ended_ms = time_of_end(reader, fleet, grid, warm_ups, since_ms, suspect).await?;
     if ended_ms.is_some_and(|ended_ms| ended_ms - since_ms < MIN_DURATION_MS) {
         return Ok(None);
     }
@@ -184,7 +210,7 @@ async fn confirm<H: History>(
 
 /// Returns whether the history before a step, or the next day, shows that it is no regression.
 fn is_harmless(fleet: &Fleet, grid: &Grid, contrast: &Contrast, suspect: &Suspect, since_ms: i64) -> bool {
-    let timeline = grid.timeline(&suspect.keys);
+    let timeline = grid.timeline(suspect.portion());
     let is_young = age_ms(fleet, since_ms) < MIN_AGE_MS;
     (is_young && timeline.has_risen_twice_before(since_ms - timeline.step_ms, suspect.levels))
         || timeline.is_daily(since_ms, suspect.levels, 0)
@@ -223,20 +249,23 @@ fn is_new_name(grid: &Grid, after: &Window, since_ms: i64, suspect: &Suspect) ->
 async fn time_of_end<H: History>(
     reader: &mut Reader<'_, H>,
     fleet: &Fleet,
-    timeline: &Timeline,
+    grid: &Grid,
+    warm_ups: &WarmUps,
     since_ms: i64,
     suspect: &Suspect,
 ) -> Result<Option<i64>, H::Error> {
+    let timeline = warm_ups.remove_from(grid.timeline(suspect.portion()));
     let end_of_data_ms = fleet.whole.until_ms;
     if let Some(scope) = recovery(&timeline.during(since_ms + timeline.step_ms / 2, end_of_data_ms), suspect) {
         let scope = scope.during(scope.from_ms.max(since_ms), scope.until_ms);
-        return locate_change(reader, scope, &suspect.keys, suspect.levels_of_fall()).await.map(Some);
+        return locate_change(reader, scope, suspect.portion(), suspect.levels_of_fall()).await.map(Some);
     }
-    if age_ms(fleet, since_ms) >= MIN_DURATION_MS {
+    let is_cold = warm_ups.includes(end_of_data_ms - 1) || warm_ups.includes(end_of_data_ms - WINDOW_MS);
+    if is_cold || age_ms(fleet, since_ms) >= MIN_DURATION_MS {
         return Ok(None);
     }
     // A job may have ended a few minutes ago, which the grid is too coarse to show.
     let latest = reader.shares(&latest_minutes(fleet)).await?;
-    let has_recovered = suspect.progress(latest.share(&suspect.keys).value) < RECOVERED_PART;
+    let has_recovered = suspect.progress(latest.share(suspect.portion()).value) < RECOVERED_PART;
     Ok(has_recovered.then_some(end_of_data_ms))
 }

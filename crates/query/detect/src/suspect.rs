@@ -9,7 +9,7 @@ use flamestore_compare::Sides;
 
 use crate::ShareEstimate;
 use crate::cause_site::Site;
-use crate::function_shares::Key;
+use crate::function_shares::{Key, Portion};
 use crate::timeline::progress;
 
 /// A function that is slower beyond noise.
@@ -18,7 +18,9 @@ pub(crate) struct Suspect {
     pub(crate) function: Arc<str>,
     /// The stacks that grew. They can be only some of those of the function.
     pub(crate) keys: Vec<Key>,
-    /// The share of these stacks on each side.
+    /// The functions of larger causes, if their growth hides its own. All its shares are then [beside](Portion) these.
+    pub(crate) beside: Vec<Key>,
+    /// The share of its stacks on each side.
     pub(crate) levels: Sides<f64>,
     /// The added cost at equal load, relative to the mean instance of the first side.
     pub(crate) change: f64,
@@ -44,6 +46,10 @@ impl Suspect {
     /// Returns whether it is work that the runtime does by itself, such as garbage collection or scheduling.
     pub(crate) fn is_of_runtime(&self) -> bool {
         self.site.work.is_some() || self.has_runtime_stacks
+    }
+
+    pub(crate) fn portion(&self) -> Portion<'_> {
+        Portion { keys: &self.keys, beside: &self.beside }
     }
 
     pub(crate) fn rise(&self) -> f64 {

@@ -23,7 +23,7 @@ const MIN_GROWTH: f64 = 0.05;
 
 /// A candidate has no size yet. Its `cost` is the whole cost of its version, and its `measured` change has only the work
 /// that it took over from the old instances. The caller keeps that as the part of other functions, and adds the growth
-/// of the requests' cost.
+/// of the requests' cost. `at_equal_load` is the [spread growth](Deploy::spread_change), if the deploy has one.
 pub(crate) fn deploys(fleet: &Fleet, deploys: &[Deploy]) -> Vec<Finding> {
     let candidates = deploys.iter().rev().enumerate().filter_map(|(age, deploy)| candidate(fleet, deploy, age == 0));
     candidates.take(MAX_LISTED).collect()
@@ -55,7 +55,10 @@ fn candidate(fleet: &Fleet, deploy: &Deploy, is_latest: bool) -> Option<Finding>
             before: ShareEstimate { share: 1.0, error: INTERVAL_SCORE * sampling_error },
             after: ShareEstimate { share: 1.0, error: 0.0 },
         },
-        measured: Some(MeasuredChange::new(taken_over, 0.0, 0.0, taken_over)),
+        measured: Some(MeasuredChange {
+            at_equal_load: deploy.spread_change,
+            ..MeasuredChange::new(taken_over, 0.0, 0.0, taken_over)
+        }),
         cost: load.mean(),
         instances: InstanceCount { affected: count(load.instances()), total: count(all.instances()) },
         scopes: contrast.scopes(),

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::runs::RunKind;
 
-/// The default of `minDuration`: a version that has run for less time cannot pass.
+/// The default of `minDuration`: a version or restart that has run for less time cannot pass.
 pub const DEFAULT_MIN_DURATION: &str = "15m";
 /// The name of the whole profile in [`ConditionResult::found`].
 pub const TOTAL: &str = "total";

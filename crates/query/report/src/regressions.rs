@@ -251,7 +251,8 @@ pub struct Regression {
     /// The search for a gate has missed the finding, but the continuous evaluation has it open.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_stored: bool,
-    /// The share in the baseline. It includes the work that the function has replaced.
+    /// The share in the baseline. It includes the work that the function has replaced. If a larger cause would hide its rise,
+    /// both shares are those of the service without that cause.
     pub before: ShareEstimate,
     pub after: ShareEstimate,
     /// The increase of this cause alone, in all affected instances together.
@@ -360,6 +361,7 @@ pub struct MeasuredChange {
     pub rest: f64,
     /// The change of the whole cost at equal load, with the savings in other functions. It comes from counts of requests if the
     /// traffic is equal, and otherwise from the unchanged stacks. Missing if only some instances of a version have the cause.
+    /// A finding about `(all functions)` has it only if its growth is spread over many functions, while others have kept their cost.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub at_equal_load: Option<f64>,
     /// The parts of `baseline` and `comparison` whose totals give `change`. They are next to the change, where the traffic differs
@@ -447,6 +449,11 @@ impl Regression {
     /// Such a finding alerts, or fails a gate, only on request.
     pub fn is_about_lock(&self) -> bool {
         is_id_of_lock_time(&self.profile_type)
+    }
+
+    /// Returns whether it is about many functions that have grown against the others.
+    fn is_spread(&self) -> bool {
+        self.function == ALL_FUNCTIONS && self.measured.is_some_and(|measured| measured.at_equal_load.is_some())
     }
 
     /// Returns the own code that has the change, if there is some.
@@ -541,6 +548,12 @@ pub struct ServiceCheck {
     /// The reason for the status. With `examined`, it is a limit of the search, if there is one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
+    /// The data that is lacking, if the status is `insufficient` for that reason.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sufficiency: Option<Sufficiency>,
+    /// The time for which the latest deploy or restart has run, if it still does and is no rollback.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub deploy_age_ms: Option<i64>,
     /// The changes that [counts of requests](findings.md#counts-of-requests) show to be traffic, in words.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub traffic: Option<String>,
@@ -570,6 +583,21 @@ pub enum CheckStatus {
     Partial,
     /// The time ran out, or a query failed.
     Skipped,
+}
+
+/// Whether the absence of regressions means something.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum Sufficiency {
+    Enough,
+    NoData,
+    /// There is no baseline yet.
+    TooShort,
+    TooFewSamples,
+    /// The instances of the latest deploy or restart have not run long enough.
+    YoungDeploy,
+    /// They have run long enough, but have too few samples.
+    IdleDeploy,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]

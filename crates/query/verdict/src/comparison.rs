@@ -37,9 +37,6 @@ use side::SideFacts;
 const MIN_COVERAGE: f64 = 0.9;
 /// The sums of two sides mislead if the ratio of their profiled times is larger, as with 60 and 50 minutes.
 const MAX_PROFILED_RATIO: f64 = 1.05;
-/// Sides are concurrent if they share this part of the shorter one's time. A canary does, and two versions that overlap only in
-/// their rollout do not.
-const MIN_CONCURRENT: f64 = 0.5;
 /// Sides have the same variation over time if they share this part of the longer one's time. A canary that ran for ten minutes of
 /// an hour does not.
 const MIN_SAME_TIME: f64 = 0.8;
@@ -131,15 +128,15 @@ pub fn profiled(sum: f64, cost: f64) -> f64 {
     if cost > 0.0 { sum / cost } else { 0.0 }
 }
 
-fn are_concurrent(sides: Sides<Summary>) -> bool {
-    let lengths_ms = sides.map(|side| side.last_ms.saturating_sub(side.first_ms) as f64);
-    let shared_ms = shared_ms(sides);
-    shared_ms > 0.0 && shared_ms >= MIN_CONCURRENT * lengths_ms.before.min(lengths_ms.after)
+/// Sides are concurrent if they ran at least as long together as one of them ran alone. A canary is, and two versions that overlap
+/// only in their rollout are not.
+fn are_concurrent(together_ms: i64, alone_ms: Sides<i64>) -> bool {
+    together_ms > 0 && together_ms >= alone_ms.before.min(alone_ms.after)
 }
 
 /// It is negative if there is a gap between the sides.
-fn shared_ms(Sides { before, after }: Sides<Summary>) -> f64 {
-    before.last_ms.min(after.last_ms).saturating_sub(before.first_ms.max(after.first_ms)) as f64
+fn shared_ms(Sides { before, after }: Sides<Summary>) -> i64 {
+    before.last_ms.min(after.last_ms).saturating_sub(before.first_ms.max(after.first_ms))
 }
 
 impl Facts<'_> {
@@ -165,12 +162,15 @@ impl Facts<'_> {
 
     /// The files of two load tests can overlap in time, because they are pushed one after the other. They are not concurrent.
     fn are_concurrent(self) -> bool {
-        !self.traffic.is_some_and(requests::are_stated) && are_concurrent(self.sides.map(|side| side.summary))
+        let summaries = self.sides.map(|side| side.summary);
+        let together_ms = shared_ms(summaries);
+        let alone_ms = summaries.map(|side| side.last_ms.saturating_sub(side.first_ms).saturating_sub(together_ms));
+        !self.traffic.is_some_and(requests::are_stated) && are_concurrent(together_ms, alone_ms)
     }
 
     fn have_same_time(self) -> bool {
         let longer_ms = self.sides.before.length_ms().max(self.sides.after.length_ms());
-        shared_ms(self.sides.map(|side| side.summary)) >= MIN_SAME_TIME * longer_ms
+        shared_ms(self.sides.map(|side| side.summary)) as f64 >= MIN_SAME_TIME * longer_ms
     }
 
     fn are_same_processes(self) -> bool {

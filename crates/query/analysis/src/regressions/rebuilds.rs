@@ -18,6 +18,8 @@ pub(super) struct Described {
     pub(super) young: Vec<Finding>,
     /// `Enough` only if both had enough data.
     pub(super) sufficiency: Sufficiency,
+    /// The age of the latest deploy, restart or rebuild.
+    pub(super) deploy_age_ms: Option<i64>,
     pub(super) has_more_episodes: bool,
     /// The reason why notices may be missing.
     pub(super) notices_error: Option<Fault>,
@@ -67,6 +69,7 @@ impl StoredHistory<'_> {
             if matches!(detection.sufficiency, Sufficiency::Enough) {
                 detection.sufficiency = of_images.sufficiency;
             }
+            detection.deploy_age_ms = detection.deploy_age_ms.into_iter().chain(of_images.deploy_age_ms).min();
             detection.load_change = of_images.load_change.or(detection.load_change);
         }
         for found in &detection.regressions {
@@ -81,16 +84,17 @@ impl StoredHistory<'_> {
         if let Some(fault) = &detection.notices_error {
             tracing::warn!(service = self.subject.service, %fault, "cannot look for notices");
         }
-        let all = Vec::from_iter(described.iter().map(|(_, one)| one.clone()));
-        for (_, one) in &mut described {
-            if all.iter().any(|earlier| one.is_step_on_top_of(earlier)) {
-                one.id = id_of_step(one);
+        for at in 0..described.len() {
+            let (_, one) = &described[at];
+            if described.iter().any(|(_, earlier)| one.is_step_on_top_of(earlier)) {
+                described[at].1.id = id_of_step(one);
             }
         }
         Ok(Described {
             found: described,
             young: detection.young,
             sufficiency: detection.sufficiency,
+            deploy_age_ms: detection.deploy_age_ms,
             has_more_episodes: detection.has_more_episodes,
             notices_error: detection.notices_error,
             load_change: detection.load_change,

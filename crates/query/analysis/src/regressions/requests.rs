@@ -155,16 +155,14 @@ impl Counted<'_> {
         Box::pin(self.traffic(&whole)).await
     }
 
-    /// `traffic` is that of the scopes. `age_ms` is that of the later version at the start of its side.
+    /// `traffic` is that of the scopes. The history adds its warm-up to the circumstances.
     async fn judge(
         &self,
         scopes: &Sides<HistoryScope>,
         traffic: &Sides<StoredTraffic>,
-        explained: f64,
-        age_ms: i64,
+        circumstances: Circumstances,
     ) -> Result<TrafficChange, Fault> {
-        let circumstances =
-            Circumstances { explained, warm_up: self.history.warm_up, age_ms, ..Circumstances::default() };
+        let circumstances = Circumstances { warm_up: self.history.warm_up, ..circumstances };
         let counts = Sides { before: &self.counts, after: &self.counts };
         let change = judge_traffic(self.history.session, counts, traffic, circumstances).await?;
         let service = self.traffic_of_service(scopes, traffic).await?;
@@ -220,7 +218,7 @@ impl Counted<'_> {
         if remarks.iter().any(|known| known.version == version) {
             return Ok(());
         }
-        let change = self.judge(scopes, traffic, 0.0, 0).await?;
+        let change = self.judge(scopes, traffic, Circumstances::default()).await?;
         remarks.push(TrafficRemark::new(self.history.version_label.clone(), version, change));
         Ok(())
     }
@@ -230,8 +228,13 @@ impl Counted<'_> {
         let (Some(traffic), Some(measured)) = (self.traffic(&deploy.scopes).await?, deploy.measured) else {
             return Ok(None);
         };
-        let age_ms = deploy.scopes.after.from_ms - deploy.since_ms;
-        let change = self.judge(&deploy.scopes, &traffic, measured.other_functions, age_ms).await?;
+        let circumstances = Circumstances {
+            explained: measured.other_functions,
+            age_ms: deploy.scopes.after.from_ms - deploy.since_ms,
+            is_spread: measured.at_equal_load.is_some(),
+            ..Circumstances::default()
+        };
+        let change = self.judge(&deploy.scopes, &traffic, circumstances).await?;
         let Some(found) = requests::about_all_requests(deploy, change, changes_of(&traffic)) else { return Ok(None) };
         let state = self.recheck(&found, until_ms).await?;
         Ok(Some(Finding { ended_ms: requests::end_of(&found, state, until_ms), ..found }))

@@ -189,9 +189,12 @@ pub(crate) async fn analyse(session: &Session, request: AnalyseRequest) -> Resul
     }
     // A notice must not hide an open regression of its function.
     found.sort_by_key(|(detected, one)| (one.is_notice || one.ended_ms.is_some(), Reverse(detected.since_ms)));
-    let all = Vec::from_iter(found.iter().map(|(detected, _)| detected.clone()));
+    let all = found.iter().map(|(detected, _)| detected);
+    let are_far_below_limit = Vec::from_iter(
+        all.clone().map(|one| relevance::is_far_below_limit(one, all.clone(), session.limits.min_regression)),
+    );
     let mut candidates: Vec<Candidate> = Vec::new();
-    for (detected, regression) in found {
+    for ((detected, regression), is_far_below_limit) in found.into_iter().zip(are_far_below_limit) {
         let source = rebuilds.as_ref().filter(|it| it.version_label == regression.version_label).unwrap_or(&history);
         let repeats = |later: &Regression| later.id == regression.id && !later.has_other_file_than(&regression);
         if !candidates.iter().any(|later| repeats(&later.regression)) {
@@ -199,7 +202,6 @@ pub(crate) async fn analyse(session: &Session, request: AnalyseRequest) -> Resul
                 Some(_) => Recheck::Ended,
                 None => source.recheck(&detected, until_ms).await?,
             };
-            let is_far_below_limit = relevance::is_far_below_limit(&detected, &all, session.limits.min_regression);
             candidates.push(Candidate { regression, detected, recheck, is_far_below_limit });
         }
     }

@@ -70,6 +70,8 @@ impl Subject {
             reason,
             traffic: None,
             cost: None,
+            sufficiency: None,
+            deploy_age_ms: None,
         }
     }
 

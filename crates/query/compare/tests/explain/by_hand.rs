@@ -1,9 +1,8 @@
 //! Small comparisons with results that are worked out by hand. Values are samples of 10 ms.
 
-use flamestore_compare::{Comparer, Comparison, Runs, Setting, Side, Sides};
+use flamestore_compare::{Comparer, Comparison, Runs, Setting, Side};
 use flamestore_flamegraph::{Tree, TreeMerger};
 use flamestore_model::QuantityKind;
-use flamestore_model::frame::RuntimeWork;
 use flamestore_report::{Conclusion, Row, RowKind};
 
 pub(crate) const SETTING: Setting = Setting {
@@ -196,12 +195,11 @@ fn a_function_that_has_moved_to_another_package_and_thread_is_no_new_work() {
 
 #[test]
 fn the_samples_of_a_preempted_go_function_are_its_own() {
-    let mut comparer = Comparer::new(QuantityKind::Rate, usize::MAX);
-    comparer.add_slice(Side::Left, &tree("m;zip 100, m;zip;runtime.asyncPreempt 100, m;a 800"), 10.0);
-    comparer.add_slice(Side::Right, &tree("m;zip 300, m;zip;runtime.asyncPreempt 400, m;a 800"), 10.0);
-    let functions = ["zip", "runtime.asyncPreempt"].map(|name| Sides { before: name.into(), after: name.into() });
-    let work = Vec::from_iter(comparer.locate(&functions, 1.0).iter().map(|located| located.site.work));
-    assert_eq!(work, [None, Some(RuntimeWork::Preemption)]);
+    let calm = "m;zip 180, m;zip;runtime.asyncPreempt 20, m;a 720, m;a;runtime.asyncPreempt 80";
+    let busy =
+        |zip: u32| format!("m;zip {zip}, m;zip;runtime.asyncPreempt {zip}, m;a 400, m;a;runtime.asyncPreempt 400");
+    assert_eq!(compare(calm, &busy(100)).verdict(), Conclusion::Unchanged);
+    assert_eq!(findings(&compare(calm, &busy(350))), findings(&compare("m;zip 200, m;a 800", "m;zip 700, m;a 800")));
 }
 
 #[test]

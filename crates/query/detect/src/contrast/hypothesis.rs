@@ -15,6 +15,7 @@ pub(super) const SMALL_CHANGE: f64 = 0.02;
 /// scatter shows. A function with 10 % of the cost that grows by a tenth is no finding, while one with 30 % is.
 const MIN_DEVIATION_IF_SMALL: f64 = 0.03;
 
+#[derive(Clone)]
 pub(super) struct Hypothesis {
     pub(super) suspect: Suspect,
     pub(super) names: Sides<Arc<str>>,
@@ -35,6 +36,15 @@ pub(super) struct Hypothesis {
 }
 
 impl Hypothesis {
+    /// Returns a cause that has only some of its change.
+    pub(super) fn as_cause_of(&self, change: f64) -> Hypothesis {
+        let mut cause = Hypothesis { is_fallback: false, function_change: change, ..self.clone() };
+        cause.suspect.part *= change / self.suspect.change;
+        cause.suspect.change = change;
+        cause.shares.after.value = (self.shares.before.value + change) / (1.0 + change);
+        cause
+    }
+
     /// Returns whether its change exceeds the noise that is known so far.
     pub(super) fn is_significant(&self) -> bool {
         let assumed = if self.suspect.change < SMALL_CHANGE { MIN_DEVIATION_IF_SMALL } else { MIN_DEVIATION };
@@ -57,6 +67,7 @@ pub(super) mod tests {
         let suspect = Suspect {
             function: "f".into(),
             keys: Vec::new(),
+            beside: Vec::new(),
             levels,
             change,
             part: change / (1.0 + change),

@@ -15,7 +15,7 @@ use flamestore_compare::{MIN_CAUSE, Side, Sides};
 use super::hypothesis::Hypothesis;
 use super::scatter::common_shares;
 use super::{Contrast, GROSS_RATIO};
-use crate::function_shares::{FunctionShares, Key};
+use crate::function_shares::{FunctionShares, Key, Portion};
 use crate::grid::Grid;
 use crate::history::History;
 use crate::reader::Reader;
@@ -92,7 +92,7 @@ pub(super) async fn confirm<H: History>(
         let [more] = reader.instances([&windows.after.scope], MAX_COUNTED_INSTANCES).await?;
         let more = Instances::new(&shares.after, &more);
         for suspect in &mut suspects {
-            suspect.affected = affected_part(suspect, &more.shares_of(&suspect.keys));
+            suspect.affected = affected_part(suspect, &more.shares_of(suspect.portion()));
         }
     }
     Ok(suspects)
@@ -104,7 +104,7 @@ pub(super) async fn confirm<H: History>(
 /// hide itself. So only the old ones count for a gross change, which processes of equal code never show.
 fn add_variance(hypothesis: &mut Hypothesis, contrast: &Contrast, instances: &Sides<Instances>) {
     let suspect = &mut hypothesis.suspect;
-    let groups = instances.as_ref().map(|side| side.shares_of(&suspect.keys));
+    let groups = instances.as_ref().map(|side| side.shares_of(suspect.portion()));
     let of_function = suspect.shares.map(|estimate| estimate.share);
     let is_gross = of_function.after >= GROSS_RATIO * of_function.before || suspect.levels.before == 0.0;
     let of_old = variance_within([&groups.before]);
@@ -120,13 +120,13 @@ fn add_variance(hypothesis: &mut Hypothesis, contrast: &Contrast, instances: &Si
 
 /// Sets the shares that a finding reports. Their errors include the variation between instances and over time.
 fn estimate_shares(hypothesis: &mut Hypothesis, contrast: &Contrast, grid: &Grid, instances: &Sides<Instances>) {
-    let keys = &hypothesis.function_keys;
+    let function = Portion { keys: &hypothesis.function_keys, beside: &hypothesis.suspect.beside };
     let counts = instance_counts(contrast);
     // One time has half of the variance of a difference.
-    let over_time = grid.variance(&grid.timeline(keys), grid.step_ms as f64, None) / 2.0;
+    let over_time = grid.variance(&grid.timeline(function), grid.step_ms as f64, None) / 2.0;
     for side in [Side::Left, Side::Right] {
-        let between = variance_within([&instances[side].shares_of(keys)]) / counts[side];
-        hypothesis.suspect.shares[side] = contrast.shares[side].share(keys).estimate(between + over_time);
+        let between = variance_within([&instances[side].shares_of(function)]) / counts[side];
+        hypothesis.suspect.shares[side] = contrast.shares[side].share(function).estimate(between + over_time);
     }
     hypothesis.suspect.shares.before.share += hypothesis.replaced;
 }
@@ -212,8 +212,8 @@ impl Instances {
     }
 
     /// Returns the share that some keys have of the usual work of each instance.
-    fn shares_of(&self, keys: &[Key]) -> Vec<Share> {
-        self.0.iter().map(|instance| instance.shares.share(keys).of_part(instance.usual_part)).collect()
+    fn shares_of(&self, portion: Portion<'_>) -> Vec<Share> {
+        self.0.iter().map(|instance| instance.shares.share(portion).of_part(instance.usual_part)).collect()
     }
 }
 
@@ -229,7 +229,7 @@ fn usual_part(side: &FunctionShares, instance: &FunctionShares) -> f64 {
 }
 
 /// Each pair is weighted by its first share, because a single handler can have most of the functions.
-fn weighted_median_ratio(mut pairs: Vec<[Share; 2]>) -> Option<f64> {
+pub(super) fn weighted_median_ratio(mut pairs: Vec<[Share; 2]>) -> Option<f64> {
     let ratio = |[usual, share]: &[Share; 2]| share.value / usual.value;
     pairs.sort_by(|a, b| ratio(a).total_cmp(&ratio(b)));
     let mut remaining = pairs.iter().map(|[usual, _]| usual.value).sum::<f64>() / 2.0;

@@ -50,6 +50,7 @@ impl Contrast {
             has_grown_as_whole: suspect.site.has_grown_as_whole,
             since_ms,
             shares: suspect.shares,
+            beside: suspect.beside.clone(),
             change: suspect.change / suspect.affected,
             cost: self.windows.after.load.per_instance() * exposure.exposed * suspect.part,
             instances: InstanceCount {
@@ -80,7 +81,8 @@ impl Contrast {
         let Measurement { parts, cost_ratio, is_of_all_instances } = self.best_measurement(fleet);
         let in_mean_instance = suspect.part * cost_ratio;
         let in_affected_instance = in_mean_instance / suspect.affected;
-        let others = self.suspects.iter().filter(|other| other.function != suspect.function && !other.is_of_runtime());
+        let others =
+            self.certain_suspects().filter(|other| other.function != suspect.function && !other.is_of_runtime());
         let other_functions = others.map(|other| other.part * cost_ratio).sum();
         let mut runtime = runtime_change(self.runtime, cost_ratio, self.load_ratio_with(cost_ratio));
         if suspect.is_of_runtime() {

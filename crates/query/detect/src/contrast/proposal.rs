@@ -6,6 +6,7 @@
 //! | a cause, or the new stacks of one | `parse` calls a new `validate` | always |
 //! | a grown function | all callees of `render` are a little slower | as a fallback, if no cause does |
 //! | a rewritten function | `load` calls several new helpers instead of the old ones | as a fallback |
+//! | the rest of a fallback | one callee of `render` is a cause, and all others are a little slower too | beside the causes, if it has a quarter of the growth |
 //! | the largest other place | an upgrade has changed so much that nothing exceeds the scatter | as a notice |
 
 use std::collections::BTreeSet;
@@ -15,10 +16,10 @@ use flamestore_flamegraph::Tree;
 use flamestore_model::frame::RuntimeWork;
 
 use super::hypothesis::{Hypothesis, SMALL_CHANGE};
-use super::{Contrast, GROSS_RATIO, LOWER_LOAD, MAX_CAUSES};
+use super::{CLEARLY_MORE, Contrast, GROSS_RATIO, LOWER_LOAD, MAX_CAUSES};
 use crate::cause_site::{Site, callers_of_new_code};
 use crate::effects::{is_of_runtime, runtime_share};
-use crate::function_shares::{FunctionShares, Key};
+use crate::function_shares::{FunctionShares, Key, Portion};
 use crate::grid::Grid;
 use crate::statistics::{CERTAIN_SCORE, LIKELY_SCORE, Share};
 use crate::suspect::Suspect;
@@ -29,11 +30,8 @@ const MUCH_LOWER_COST: f64 = 0.5;
 /// An earlier load counts as equally low up to this factor. If a function keeps its cost in a version with 60 % of the load, a
 /// night at 62 % in which it shrank with the load proves it slower. A night at 65 % does not.
 const SAME_LOAD: f64 = 1.05;
-/// An instance costs clearly more after a deploy if its cost has grown by this part. If so many functions have changed
-/// that none exceeds their scatter, such a deploy still gets a notice for its largest place.
-const CLEARLY_MORE: f64 = 0.1;
-/// That place must have this part of the increase, beyond what the load explains. If an instance goes from 1 to 1.4
-/// cores, it needs 0.1 cores.
+/// A place beside the causes must have this part of an increase, beyond what the load explains. If an instance goes from 1
+/// to 1.4 cores, it needs 0.1 cores.
 const MIN_PART_OF_INCREASE: f64 = 0.25;
 /// Maximum number of grown functions, and of rewritten ones, that are tested.
 const MAX_FALLBACKS: usize = 3;
@@ -45,28 +43,58 @@ pub(super) struct Proposal<'a> {
     pub(super) trees: Sides<&'a Tree>,
     /// By node of the trees: whether its stacks are work of the runtime.
     pub(super) is_runtime: &'a Sides<Vec<bool>>,
+    /// The same for the work of a profiler.
+    pub(super) is_profiling: Sides<Vec<bool>>,
     pub(super) explanation: Explanation,
 }
 
 impl Proposal<'_> {
-    /// Returns the significant hypotheses of all four sources.
+    /// Returns the significant hypotheses of all five sources.
     pub(super) fn hypotheses(&self) -> Vec<Hypothesis> {
         let mut kept: Vec<Hypothesis> = Vec::new();
         for mut hypothesis in self.of_causes().chain(self.of_grown_functions()).chain(self.of_rewritten_functions()) {
-            hypothesis.variance = self.variance_over_time(&hypothesis.suspect.keys);
-            // The scatter costs more to compute.
-            if !hypothesis.is_significant() {
-                continue;
+            if !hypothesis.is_fallback {
+                self.measure_beside_larger_causes(&mut hypothesis, &kept);
             }
-            hypothesis.variance += self.scatter_beside(&hypothesis.suspect.keys);
-            let is_known = || kept.iter().any(|other| self.are_nested(&hypothesis, other));
-            if hypothesis.is_significant() && (hypothesis.is_fallback || !is_known()) {
-                hypothesis.suspect.has_runtime_stacks = self.has_runtime_stacks(&hypothesis.suspect);
+            let Some(hypothesis) = self.if_certain(hypothesis) else { continue };
+            if hypothesis.is_fallback || !kept.iter().any(|other| self.are_nested(&hypothesis, other)) {
                 kept.push(hypothesis);
             }
         }
+        kept.extend(self.rest_of_fallback(&kept));
         kept.extend(self.largest_other_place(&kept));
+        self.debug(&kept); // DEBUG
         kept
+    }
+
+    /// Returns a hypothesis whose share has risen beyond the variation over time and the scatter.
+    fn if_certain(&self, mut hypothesis: Hypothesis) -> Option<Hypothesis> {
+        hypothesis.variance = self.variance_over_time(hypothesis.suspect.portion());
+        // The scatter costs more to compute.
+        if hypothesis.suspect.rise() <= 0.0 || !hypothesis.is_significant() {
+            return None;
+        }
+        hypothesis.variance += self.scatter_beside(&hypothesis.suspect.keys);
+        if !hypothesis.is_significant() {
+            return None;
+        }
+        hypothesis.suspect.has_runtime_stacks = self.has_runtime_stacks(&hypothesis.suspect);
+        Some(hypothesis)
+    }
+
+    /// Takes larger causes out of the shares of a hypothesis, if they hide more than half of its rise. All later tests follow
+    /// that rise over time and in single instances.
+    fn measure_beside_larger_causes(&self, hypothesis: &mut Hypothesis, larger: &[Hypothesis]) {
+        let min_rise = (hypothesis.shares.after.value - hypothesis.shares.before.value) / 2.0;
+        let suspect = &mut hypothesis.suspect;
+        let beside = distinct(larger.iter().flat_map(|cause| &cause.function_keys).copied());
+        let portion = Portion { keys: &suspect.keys, beside: &beside };
+        if suspect.rise() < min_rise && self.contrast.rise(portion) >= min_rise {
+            let of_function = self.contrast.shares_of(Portion { keys: &hypothesis.function_keys, ..portion });
+            suspect.levels = self.contrast.shares_of(portion).map(|share| share.value);
+            suspect.shares = of_function.map(|share| share.estimate(0.0));
+            suspect.beside = beside;
+        }
     }
 
     fn of_causes(&self) -> impl Iterator<Item = Hypothesis> {
@@ -78,7 +106,8 @@ impl Proposal<'_> {
 
     fn of_grown_functions(&self) -> impl Iterator<Item = Hypothesis> {
         let all = self.explanation.grown.iter().filter_map(|cause| self.hypothesis(cause));
-        let large = all.filter(|hypothesis| hypothesis.is_significant() && hypothesis.suspect.change >= SMALL_CHANGE);
+        let large =
+            all.filter(|it| it.is_significant() && it.suspect.rise() > 0.0 && it.suspect.change >= SMALL_CHANGE);
         large.take(MAX_FALLBACKS).map(|hypothesis| Hypothesis { is_fallback: true, ..hypothesis })
     }
 
@@ -100,6 +129,28 @@ impl Proposal<'_> {
         is_rewritten.then_some(Hypothesis { is_fallback: true, min_score: LIKELY_SCORE, ..hypothesis })
     }
 
+    /// Returns the growth of a fallback that no cause explains, if that is much of the whole. A small cause would otherwise hide
+    /// a large change that is spread over a library.
+    fn rest_of_fallback(&self, known: &[Hypothesis]) -> Option<Hypothesis> {
+        let (fallbacks, causes): (Vec<_>, Vec<_>) = known.iter().partition(|hypothesis| hypothesis.is_fallback);
+        let of_program = causes.iter().filter(|cause| !cause.suspect.is_of_runtime());
+        let of_causes: f64 = of_program.map(|cause| cause.suspect.change).sum();
+        if of_causes == 0.0 || fallbacks.is_empty() {
+            return None;
+        }
+        let replaced: f64 = causes.iter().map(|cause| cause.replaced).sum();
+        let explained = Vec::from_iter(causes.iter().flat_map(|cause| &cause.suspect.keys).copied());
+        let unexplained = self.trees.map(|tree| FunctionShares::without(tree, &explained, 1.0));
+        fallbacks.into_iter().filter(|fallback| !is_of_runtime(&fallback.suspect.function)).find_map(|fallback| {
+            let outside = self.added_by(unexplained.as_ref().map(|side| side.value(&fallback.suspect.keys)));
+            // The stacks of a cause can include those of a smaller one that was dropped as nested.
+            let change = outside.max(fallback.suspect.change - of_causes - replaced).min(fallback.suspect.change);
+            let rest = fallback.as_cause_of(change);
+            let is_large = change >= SMALL_CHANGE.max(MIN_PART_OF_INCREASE * (change + of_causes));
+            (is_large && rest.is_significant()).then_some(rest)
+        })
+    }
+
     /// If an instance costs clearly more after a deploy, returns a place of the program that has much of the increase,
     /// and more than each known cause. It need not exceed the scatter, so it is not certain.
     fn largest_other_place(&self, known: &[Hypothesis]) -> Option<Hypothesis> {
@@ -115,10 +166,10 @@ impl Proposal<'_> {
         let min_part = largest_cause.max(MIN_PART_OF_INCREASE * (cost_ratio - 1.0) / cost_ratio);
 
         let grown = self.explanation.grown.iter().filter_map(|cause| self.hypothesis(cause));
-        let all = self.of_causes().chain(grown);
+        let all = self.of_causes().chain(grown).filter(|hypothesis| hypothesis.suspect.rise() > 0.0);
         for mut hypothesis in all.filter(|it| self.part_within(&unexplained, &it.suspect) >= min_part) {
             let is_runtime = hypothesis.suspect.site.work.or(RuntimeWork::of(&hypothesis.suspect.function)).is_some();
-            hypothesis.variance = self.variance_over_time(&hypothesis.suspect.keys);
+            hypothesis.variance = self.variance_over_time(hypothesis.suspect.portion());
             if hypothesis.is_significant() && !is_runtime && !causes.iter().any(|it| self.are_nested(&hypothesis, it)) {
                 hypothesis.suspect.is_certain = false;
                 hypothesis.suspect.has_runtime_stacks = self.has_runtime_stacks(&hypothesis.suspect);
@@ -134,19 +185,19 @@ impl Proposal<'_> {
         ((values.after - values.before * self.explanation.scale) / self.contrast.totals().after).min(suspect.part)
     }
 
-    /// Returns `None` if a cause is too small, if its whole function has less than half of its change, or if only the
-    /// load fell.
+    /// Returns `None` if a cause is too small, if its whole function has less than half of its change, if only the load
+    /// fell, or if it is overhead.
     fn hypothesis(&self, cause: &CauseStacks) -> Option<Hypothesis> {
         let Contrast { shares, .. } = self.contrast;
         let total_before = shares.before.total;
-        let change = (cause.values.after / self.explanation.scale - cause.values.before) / total_before;
+        let change = self.added_by(cause.values);
         let function_keys = distinct([Key::total(&cause.names.before), Key::total(&cause.names.after)]);
         let part_in_function = self.change_of(&function_keys) / change;
         if change < MIN_CAUSE || part_in_function < 0.5 || may_be_missed(&cause.names.after, change) {
             return None;
         }
         let suspect = self.suspect(cause, change, &function_keys);
-        let is_slower = suspect.rise() > 0.0 && !self.is_background(cause, &suspect);
+        let is_slower = !self.is_background(cause, &suspect) && !self.is_overhead(&suspect);
         let before = Share { value: cause.values.before / total_before, samples: shares.before.samples };
         let after = Share { value: (before.value + change) / (1.0 + change), samples: shares.after.samples };
         let replaced = cause.replaced / total_before;
@@ -174,6 +225,7 @@ impl Proposal<'_> {
             function: cause.names.after.clone(),
             levels: self.contrast.shares_of(&keys).map(|share| share.value),
             keys,
+            beside: Vec::new(),
             change,
             part: change * self.explanation.scale * totals.before / totals.after,
             site: Site { work: called_work(cause), ..Site::default() },
@@ -186,11 +238,30 @@ impl Proposal<'_> {
         }
     }
 
+    /// Returns the part that some stacks add to the cost, at equal load.
+    fn added_by(&self, values: Sides<f64>) -> f64 {
+        (values.after / self.explanation.scale - values.before) / self.contrast.shares.before.total
+    }
+
     /// Returns the part that the stored stacks of some keys add to the cost, at equal load.
     fn change_of(&self, keys: &[Key]) -> f64 {
         let shares = self.contrast.shares_of(keys);
         let totals = self.contrast.totals();
         shares.after.value * totals.after / self.explanation.scale / totals.before - shares.before.value
+    }
+
+    /// Returns whether most of a change is the work of a profiler. That differs between processes, and no change of the program
+    /// causes it. So it is a finding only if an instance costs clearly more for it.
+    fn is_overhead(&self, suspect: &Suspect) -> bool {
+        if suspect.change >= CLEARLY_MORE || !self.is_profiling.after.contains(&true) {
+            return false;
+        }
+        let values = Sides::from_fn(|side| {
+            let all = &self.contrast.shares[side];
+            let without = |keys: &[Key]| runtime_share(self.trees[side], &self.is_profiling[side], keys, all).value;
+            (without(&[]) - without(&suspect.keys)) * all.total
+        });
+        self.added_by(values) > suspect.change / 2.0
     }
 
     /// Returns whether a share has risen only because its work does not follow a lower load, as that of a timer does
@@ -214,10 +285,10 @@ impl Proposal<'_> {
         shares.len() >= 2 && 2 * shares.iter().filter(is_old).count() > shares.len()
     }
 
-    fn variance_over_time(&self, keys: &[Key]) -> f64 {
+    pub(super) fn variance_over_time(&self, portion: Portion<'_>) -> f64 {
         let Sides { before, after } = &self.contrast.windows;
         let lag_ms = (after.load.centre_ms - before.load.centre_ms).abs();
-        self.grid.variance(&self.grid.timeline(keys), lag_ms, Some(after.scope.from_ms))
+        self.grid.variance(&self.grid.timeline(portion), lag_ms, Some(after.scope.from_ms))
     }
 
     /// Returns whether a function is the runtime's, and most of its stacks are work of the runtime. The stacks alone do
@@ -259,4 +330,45 @@ fn called_work(cause: &CauseStacks) -> Option<RuntimeWork> {
 
 fn distinct(keys: impl IntoIterator<Item = Key>) -> Vec<Key> {
     BTreeSet::from_iter(keys).into_iter().collect()
+}
+
+// DEBUG
+impl Proposal<'_> {
+    #[allow(clippy::all, clippy::restriction, clippy::pedantic)]
+    fn debug(&self, kept: &[Hypothesis]) {
+        if std::env::var_os("DBG").is_none() {
+            return;
+        }
+        let c = self.contrast;
+        eprintln!(
+            "-- deploy {} cost {:.3} load {:.3} samples {:.0} {:.0} min {} spread {:?}",
+            c.is_of_deploy(),
+            c.cost_ratio(),
+            c.load_ratio,
+            c.shares.before.samples,
+            c.shares.after.samples,
+            c.windows.after.scope.length() / 60000,
+            self.spread_growth().map(|s| s.change)
+        );
+        for (kind, list) in [("cause", &self.explanation.causes), ("grown", &self.explanation.grown)] {
+            for x in list.iter().take(12) {
+                let h = self.hypothesis(x);
+                eprintln!(
+                    "   {kind} {} {:.3}{:+.3} h={:?} scatter {:.3} time {:.3}",
+                    x.names.after,
+                    x.values.before / c.shares.before.total,
+                    self.added_by(x.values),
+                    h.map(|h| h.shares.before.score(h.shares.after, 0.0) as f32),
+                    self.scatter_beside(&keys_of(x)).sqrt(),
+                    self.variance_over_time(Portion::from(&keys_of(x))).sqrt()
+                );
+            }
+        }
+        for h in kept {
+            eprintln!(
+                "   KEPT {} {:.3} fb {} certain {}",
+                h.suspect.function, h.suspect.change, h.is_fallback, h.suspect.is_certain
+            );
+        }
+    }
 }

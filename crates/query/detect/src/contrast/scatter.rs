@@ -45,11 +45,15 @@ impl Proposal<'_> {
         (cause.values.after / self.explanation.scale / cause.values.before).ln().abs() >= GROSS_CHANGE
     }
 
-    /// Returns the shares of a side without some keys, and without the work of the runtime.
-    fn program_without(&self, side: Side, keys: &[Key]) -> FunctionShares {
+    /// Returns the shares of a side without some keys, and without the work of the runtime or a profiler.
+    pub(super) fn program_without(&self, side: Side, keys: &[Key]) -> FunctionShares {
         let tree = self.trees[side];
-        let values = values_without(tree, keys).into_iter().zip(&self.is_runtime[side]);
-        let values = Vec::from_iter(values.map(|(value, is_runtime)| if *is_runtime { 0.0 } else { value }));
+        let mut values = values_without(tree, keys);
+        for (node, value) in values.iter_mut().enumerate() {
+            if self.is_runtime[side][node] || self.is_profiling[side][node] {
+                *value = 0.0;
+            }
+        }
         FunctionShares::of_values(tree, &values, self.contrast.shares[side].sample_value())
     }
 

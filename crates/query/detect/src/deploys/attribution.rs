@@ -80,19 +80,19 @@ pub(super) async fn belongs_to_version<H: History>(
     let scopes = [vec![end_of_old, next_window, first_minutes], window.parts(SLICES)].concat();
     let [end_of_old, next_window, slices @ ..] = &reader.all_shares(&scopes).await?[..] else { return Ok(false) };
 
-    let sides = deploy.contrast.shares_of(&suspect.keys);
-    if slices.iter().any(|slice| slice.total > 0.0 && lacks_rise(suspect, sides, slice.share(&suspect.keys))) {
+    let sides = deploy.contrast.shares_of(suspect.portion());
+    if slices.iter().any(|slice| slice.total > 0.0 && lacks_rise(suspect, sides, slice.share(suspect.portion()))) {
         return Ok(false);
     }
-    if end_of_old.total > 0.0 && has_rise(suspect, sides, end_of_old.share(&suspect.keys)) {
+    if end_of_old.total > 0.0 && has_rise(suspect, sides, end_of_old.share(suspect.portion())) {
         return Ok(false);
     }
-    let next = next_window.share(&suspect.keys);
+    let next = next_window.share(suspect.portion());
     if next.samples > 0.0 && suspect.progress(next.value) < MAX_PART_OF_RISE && lacks_rise(suspect, sides, next) {
         return Ok(false);
     }
     let is_young = new.until_ms - new.from_ms < MIN_DURATION_MS;
-    Ok(!(is_young && grid.timeline(&suspect.keys).is_daily(new.from_ms, suspect.levels, 0)))
+    Ok(!(is_young && grid.timeline(suspect.portion()).is_daily(new.from_ms, suspect.levels, 0)))
 }
 
 /// Returns whether a share is near the old level, and below the new one beyond sampling.
@@ -118,5 +118,5 @@ pub(super) async fn is_restored_by_rollback<H: History>(
         return Ok(false);
     };
     let shares = reader.shares(&earlier.scope(earlier.until_ms - SIDE_MS, earlier.until_ms)).await?;
-    Ok(shares.total > 0.0 && suspect.has_risen(shares.share(&suspect.keys).value))
+    Ok(shares.total > 0.0 && suspect.has_risen(shares.share(suspect.portion()).value))
 }

@@ -12,12 +12,11 @@ use crate::change_point::{MIN_DURATION_MS, locate_change, recovery};
 use crate::contrast::{Contrast, Exposure};
 use crate::finding::Finding;
 use crate::fleet::{Fleet, VersionSpan};
-use crate::function_shares::Key;
-use crate::grid::Grid;
+use crate::function_shares::{Key, Portion};
 use crate::history::History;
 use crate::reader::Reader;
 use crate::suspect::Suspect;
-use crate::timeline::Point;
+use crate::timeline::{Point, Timeline};
 
 /// The spans that have a regression.
 struct AffectedSpans<'a> {
@@ -35,11 +34,11 @@ enum Outcome {
     Fixed,
 }
 
-/// Returns the finding of a suspect of a deploy, or `None` if it was a transient.
+/// Returns the finding of a suspect of a deploy, or `None` if it was a transient. `timeline` has its shares.
 pub(super) async fn finding<H: History>(
     reader: &mut Reader<'_, H>,
     fleet: &Fleet,
-    grid: &Grid,
+    timeline: Timeline,
     deploy: &Deploy,
     later_deploys: &[Deploy],
     suspect: &Suspect,
@@ -49,7 +48,9 @@ pub(super) async fn finding<H: History>(
     let mut ended_ms = fleet.as_end(affected.spans.iter().map(|span| span.until_ms).max().unwrap_or(new.until_ms));
     if affected.fixed_ms.is_some() {
         ended_ms = affected.fixed_ms;
-    } else if let Some(recovered_ms) = time_of_recovery(reader, fleet, grid, &affected, new.from_ms, suspect).await? {
+    } else if let Some(recovered_ms) =
+        time_of_recovery(reader, fleet, timeline, &affected, new.from_ms, suspect).await?
+    {
         if recovered_ms - new.from_ms < MIN_DURATION_MS {
             return Ok(None);
         }
@@ -101,8 +102,8 @@ fn measured_deploys(deploys: &[Deploy], index: usize) -> impl Iterator<Item = &D
 /// stacks fall, or if the function was renamed or inlined, the work has moved.
 fn outcome(later: &Contrast, suspect: &Suspect) -> Outcome {
     let function = Key::total(&suspect.function);
-    let have_stacks_fallen = later.rise(&suspect.keys) < -0.5 * suspect.rise();
-    let has_function_fallen = later.rise(&[function]) < -0.25 * suspect.rise();
+    let have_stacks_fallen = later.rise(suspect.portion()) < -0.5 * suspect.rise();
+    let has_function_fallen = later.rise(Portion { keys: &[function], ..suspect.portion() }) < -0.25 * suspect.rise();
     if !have_stacks_fallen {
         Outcome::Kept
     } else if has_function_fallen && !later.moved.contains(&function) {
@@ -116,7 +117,7 @@ fn outcome(later: &Contrast, suspect: &Suspect) -> Outcome {
 async fn time_of_recovery<H: History>(
     reader: &mut Reader<'_, H>,
     fleet: &Fleet,
-    grid: &Grid,
+    mut timeline: Timeline,
     affected: &AffectedSpans<'_>,
     from_ms: i64,
     suspect: &Suspect,
@@ -124,12 +125,11 @@ async fn time_of_recovery<H: History>(
     if affected.has_moved {
         return Ok(None);
     }
-    let mut timeline = grid.timeline(&suspect.keys);
     timeline
         .points
         .retain(|point| point.from_ms >= from_ms && have_nearly_all_instances(fleet, &affected.spans, point));
     let Some(scope) = recovery(&timeline, suspect) else { return Ok(None) };
-    locate_change(reader, scope, &suspect.keys, suspect.levels_of_fall()).await.map(Some)
+    locate_change(reader, scope, suspect.portion(), suspect.levels_of_fall()).await.map(Some)
 }
 
 /// A cell of the grid has all versions together. Beside nine old pods, a slow canary would look as if it had recovered.

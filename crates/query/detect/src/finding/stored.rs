@@ -6,6 +6,7 @@ use flamestore_report::traffic::TrafficChange;
 use serde::{Deserialize, Serialize};
 
 use super::{Evidence, Finding, LeakEvidence};
+use crate::function_shares::Key;
 use crate::history::HistoryScope;
 
 /// It keeps the facts that a recheck needs. An episode and a creep come back as a share.
@@ -24,6 +25,8 @@ pub(super) struct StoredFinding {
     ended_ms: Option<i64>,
     before: ShareEstimate,
     after: ShareEstimate,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    beside: Vec<Key>,
     change: f64,
     cost: f64,
     growth_per_hour: Option<f64>,
@@ -67,6 +70,7 @@ impl From<Finding> for StoredFinding {
             ended_ms: finding.ended_ms,
             before: finding.shares.before,
             after: finding.shares.after,
+            beside: finding.beside,
             change: finding.change,
             cost: finding.cost,
             call: finding.call,
@@ -104,6 +108,7 @@ impl From<StoredFinding> for Finding {
             since_ms: stored.since_ms,
             ended_ms: stored.ended_ms,
             shares: Sides { before: stored.before, after: stored.after },
+            beside: stored.beside,
             change: stored.change,
             measured: None,
             requests: stored.requests,

@@ -4,7 +4,7 @@ use flamestore_detect::Sufficiency;
 
 use crate::generator::HOUR;
 use crate::script::{Script, Stacks, within};
-use crate::service::SHARES;
+use crate::service::{MINUTE_MS, SHARES};
 
 #[test]
 fn a_service_with_one_sample_a_minute_lacks_samples_and_not_time() {
@@ -21,6 +21,33 @@ fn a_service_with_one_sample_a_minute_lacks_samples_and_not_time() {
     for age in [20, HOUR] {
         assert_eq!(sufficiency(&[0, 5 * HOUR, 10 * HOUR, 10 * HOUR + age]), Sufficiency::TooFewSamples, "{age}");
     }
+}
+
+#[test]
+fn a_canary_with_too_few_samples_is_not_judged_at_any_age() {
+    let sufficiency = |age: usize, samples_a_minute: f64, earlier_cart: f64| {
+        let end = 5 * HOUR + age;
+        let old = |at| Stacks::usual(0.9).with("my.cart", within(0..2 * HOUR, at, earlier_cart, 0.3));
+        let canary = |_| Stacks::default().with("my.handler1", samples_a_minute / 6_000.0);
+        Script::new(SHARES).pods(2, "1", 0..end, old).pods(1, "2", 5 * HOUR..end, canary).detect().sufficiency
+    };
+    assert_eq!(sufficiency(30, 1.0, 0.3), Sufficiency::YoungDeploy);
+    assert_eq!(sufficiency(HOUR, 1.0, 0.3), Sufficiency::IdleDeploy);
+    assert_eq!(sufficiency(HOUR, 1.0, 0.1), Sufficiency::IdleDeploy, "beside an earlier regression");
+    assert_eq!(sufficiency(HOUR, 4.0, 0.3), Sufficiency::Enough);
+}
+
+#[test]
+fn a_deploy_and_a_restart_have_an_age_and_a_rollback_has_none() {
+    let minutes = |versions: &[&str]| {
+        let mut script = Script::new(SHARES);
+        for (at, version) in versions.iter().enumerate() {
+            let length = if at + 1 == versions.len() { 7 } else { HOUR };
+            script = script.pods(2, version, at * HOUR..at * HOUR + length, |_| Stacks::usual(1.0));
+        }
+        script.detect().deploy_age_ms.map(|age_ms| age_ms / MINUTE_MS)
+    };
+    assert_eq!([minutes(&["1", "2"]), minutes(&["1", "1"]), minutes(&["1", "2", "1"])], [Some(7), Some(7), None]);
 }
 
 /// Returns the young steps of a pod in which `my.cart` adds a core to one in some minutes.

@@ -6,7 +6,8 @@ use flamestore_detect::Detection;
 use flamestore_model::senders::WarmUp;
 
 use crate::generator::{ALL, HOUR, Plan};
-use crate::service::Service;
+use crate::script::{Script, Stacks, minute};
+use crate::service::{SHARES, Service};
 use crate::situations::{heap, plan};
 
 const DEPLOYED: usize = HOUR;
@@ -51,6 +52,48 @@ fn the_size_of_a_regression_is_that_after_the_warm_up() {
 fn only_a_gross_cause_is_reported_during_the_warm_up() {
     let findings = |service: Service| [6, 20].map(|age| at_age(&service, age).regressions.len());
     assert_eq!([findings(deployed(|_| 0.3)), findings(deployed(|_| 0.8))], [[0, 1], [1, 1]]);
+}
+
+/// Returns the stacks of a JVM at some age. A cold one interprets `my.cart`, so that the compiled function appears only later.
+fn jvm_stacks(age: usize, cart: f64) -> Stacks {
+    if age < 15 {
+        Stacks::usual(0.9).with("my.cart;Interpreter", 0.01).with("my.load", 1.0)
+    } else {
+        Stacks::usual(0.9).with("my.cart", cart)
+    }
+}
+
+/// Returns the findings and the young steps of pods that are replaced in the minute 180, each with its start and its percent.
+fn after_replacement(version: &str, end: usize, cart: impl Fn(usize) -> f64) -> Vec<(usize, f64)> {
+    let old = Script::new(SHARES).pods(2, "1", 0..180, |at| jvm_stacks(at, cart(at)));
+    let Detection { regressions, notices, young, .. } =
+        old.pods(2, version, 180..end, |at| jvm_stacks(at - 180, cart(at))).detect_in_jvm();
+    let all = [regressions, notices, young].concat();
+    all.iter().map(|found| (minute(found.since_ms), (100.0 * found.change).round())).collect()
+}
+
+#[test]
+fn neither_the_start_nor_the_end_of_a_warm_up_is_a_step() {
+    for version in ["1", "2"] {
+        for end in [205, 225, 270] {
+            assert_eq!(after_replacement(version, end, |_| 0.1), [], "version {version} until {end}");
+            let slower = |at| if at < 180 { 0.1 } else { 0.3 };
+            assert_eq!(after_replacement(version, end, slower), [(180, 20.0)], "version {version} until {end}");
+        }
+    }
+}
+
+#[test]
+fn a_later_warm_up_does_not_end_a_step() {
+    assert_eq!(after_replacement("1", 193, |at| if at < 90 { 0.1 } else { 0.3 }), [(90, 20.0)]);
+}
+
+#[test]
+fn a_step_next_to_a_warm_up_is_found() {
+    for start in [175, 200, 210] {
+        let found = after_replacement("1", 300, |at| if at < start { 0.1 } else { 0.3 });
+        assert_eq!(found, [(start, 20.0)]);
+    }
 }
 
 /// Returns a heap of 1 GB, to which one function of the new version adds some GB.

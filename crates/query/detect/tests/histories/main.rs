@@ -13,4 +13,5 @@ mod recordings;
 mod script;
 mod service;
 mod situations;
+mod spread;
 mod thresholds;

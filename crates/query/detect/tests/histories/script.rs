@@ -124,6 +124,12 @@ impl Script {
         now(flamestore_detect::detect(self, self.measure(), ms(0), self.end_ms(), MAX_BYTES))
     }
 
+    /// Like [`Script::detect`], for a runtime that warms up slowly.
+    pub(crate) fn detect_in_jvm(&self) -> Detection<Infallible> {
+        let measure = ValueMeaning { warm_up: WarmUp::Slow, ..self.measure() };
+        now(flamestore_detect::detect(self, measure, ms(0), self.end_ms(), MAX_BYTES))
+    }
+
     /// Returns the regressions and the notices.
     pub(crate) fn findings(&self) -> Vec<Finding> {
         let Detection { regressions, notices, .. } = self.detect();
@@ -224,6 +230,10 @@ impl History for Script {
         Ok(all)
     }
 
+    fn count_processes(&self, version: &str) -> usize {
+        self.pods.iter().filter(|pod| pod.version == version).count()
+    }
+
     async fn instances(&self, scopes: &[HistoryScope]) -> Result<Vec<Vec<InstanceSpan>>, Infallible> {
         let span = |Selected { number, pod, ages }: Selected<'_>| InstanceSpan {
             name: number.to_string(),
@@ -245,7 +255,8 @@ impl History for Script {
     ) -> Result<(), Infallible> {
         let origin_of = |name: &str| {
             let kind = if name.starts_with("my.") { CodeKind::Own } else { CodeKind::Dependency };
-            FrameOrigin { kind, library: String::new(), file: String::new() }
+            let library = if name.starts_with("io/pyroscope/") { "io.pyroscope" } else { "" };
+            FrameOrigin { kind, library: library.to_owned(), file: String::new() }
         };
         self.trees(scopes, |tree| each(tree.with_origins_by(origin_of))).await
     }

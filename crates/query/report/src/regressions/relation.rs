@@ -20,6 +20,8 @@ pub struct FindingIdentity<'a> {
     pub version: Option<&'a str>,
     pub since_ms: i64,
     pub ended_ms: Option<i64>,
+    pub share_before: f64,
+    pub share_after: f64,
     pub is_leak: bool,
     pub is_gradual: bool,
 }
@@ -66,6 +68,23 @@ impl FindingIdentity<'_> {
         self.function == later.function && self.ended_ms.is_none_or(|ended_ms| later.since_ms <= ended_ms)
     }
 
+    /// Returns whether this finding starts nearer to the new share of an earlier one than to its old share, as from 20 to 25 % after
+    /// a rise from 10 to 20 %.
+    pub fn raises_further(&self, earlier: &FindingIdentity<'_>) -> bool {
+        earlier.is_continued_by(self) && self.share_before > (earlier.share_before + earlier.share_after) / 2.0
+    }
+
+    /// Returns whether this finding raises the function of an earlier one further, at another time and without another version.
+    pub fn is_step_on_top_of(&self, earlier: &FindingIdentity<'_>) -> bool {
+        let is_step = |one: &FindingIdentity<'_>| !one.is_leak && !one.is_gradual;
+        is_step(self)
+            && is_step(earlier)
+            && (self.profile_type, self.version) == (earlier.profile_type, earlier.version)
+            && !are_other_files(self.file, earlier.file)
+            && self.since_ms > earlier.since_ms.saturating_add_unsigned(SAME_START_MS)
+            && self.raises_further(earlier)
+    }
+
     /// Version 0.2 has stored functions with their lines. Work of the runtime is named by the function that does it, or by one
     /// that causes it.
     fn has_function_of(&self, other: &FindingIdentity<'_>) -> bool {
@@ -79,17 +98,9 @@ impl Regression {
         if self.has_program_of(other) { self.identity().relation(&other.identity()) } else { Relation::Other }
     }
 
-    /// Returns whether this finding raises the function of an earlier one further, as from 20 to 25 % after a rise from 10 to 20 %.
+    /// See [`FindingIdentity::is_step_on_top_of`].
     pub fn is_step_on_top_of(&self, earlier: &Regression) -> bool {
-        let is_step = |one: &Regression| one.kind != RegressionKind::Growth && !one.is_gradual;
-        is_step(self)
-            && is_step(earlier)
-            && (&self.profile_type, &self.version) == (&earlier.profile_type, &earlier.version)
-            && self.has_program_of(earlier)
-            && !self.has_other_file_than(earlier)
-            && earlier.identity().is_continued_by(&self.identity())
-            && self.since_ms > earlier.since_ms.saturating_add_unsigned(SAME_START_MS)
-            && self.before.share > (earlier.before.share + earlier.after.share) / 2.0
+        self.has_program_of(earlier) && self.identity().is_step_on_top_of(&earlier.identity())
     }
 
     /// Returns whether one of two findings is a step on top of the other. Each is then stored and accepted by itself.
@@ -143,6 +154,8 @@ impl Regression {
             version: self.version.as_deref(),
             since_ms: self.since_ms,
             ended_ms: self.ended_ms,
+            share_before: self.before.share,
+            share_after: self.after.share,
             is_leak: self.kind == RegressionKind::Growth,
             is_gradual: self.is_gradual,
         }

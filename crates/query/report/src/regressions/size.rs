@@ -2,6 +2,7 @@
 //!
 //! It is the measured change of the cost: that of a request if requests are counted, and otherwise that of an instance. If the
 //! causes do not account for that change, the finding starts with its own cause instead, and only its parts have the whole change.
+//! A notice never starts with more than its causes add, because that figure would contradict its reason.
 //!
 //! | measured | cause | size |
 //! |---|---|---|
@@ -37,8 +38,10 @@ impl Regression {
             Some(of_request) => (of_request, " per request".to_owned(), "unexplained"),
             None => (of_instance, self.basis_of_instances(), "load or unexplained"),
         };
-        if !is_accounted_for(measured) {
-            let parts = self.parts_in_words(at_equal_load(measured, own_change), rest);
+        let of_causes = at_equal_load(measured, own_change);
+        let exceeds_causes = rounded(measured.change) > rounded(of_causes.function + of_causes.other_functions);
+        if (self.notice_reason.is_some() && exceeds_causes) || !is_accounted_for(measured) {
+            let parts = self.parts_in_words(of_causes, rest);
             return Some(SizeWords {
                 size: format!("{} more {resource} from this cause", percent(own_change)),
                 parts: format!("{parts}, together {}{basis}", signed_percent(measured.change)),
@@ -89,6 +92,7 @@ impl Regression {
             None if self.requests.as_ref().is_some_and(|it| it.regression().is_some()) => {
                 "in the cost of a request".to_owned()
             }
+            None if self.is_spread() => "in many functions".to_owned(),
             None if self.function == ALL_FUNCTIONS => "in all functions alike".to_owned(),
             None => format!("in {}", self.place()),
         };
@@ -181,6 +185,20 @@ mod tests {
         assert_eq!(
             words(&with_counts(finding(MeasuredChange::new(0.46, 0.02, 0.0, 0.0)), 0.46), 0.02),
             ["2.0 % more CPU from this cause", "+2.0 % in save, +44 % unexplained, together +46 % per request"]
+        );
+    }
+
+    #[test]
+    fn a_notice_for_a_small_cause_starts_with_the_size_of_that() {
+        let found = finding(MeasuredChange::new(0.15, 0.04, 0.05, 0.0));
+        assert_eq!(words(&found, 0.04)[0], "15 % more CPU");
+        let notice = Regression { notice_reason: Some("the causes of this change add less than 5 %".into()), ..found };
+        assert_eq!(
+            words(&notice, 0.04),
+            [
+                "4.0 % more CPU from this cause",
+                "+4.0 % in save, +5.0 % for the runtime, +6.0 % load or unexplained, together +15 %"
+            ]
         );
     }
 

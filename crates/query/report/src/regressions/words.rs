@@ -150,6 +150,9 @@ impl Regression {
                 Some(requests) if requests.regression().is_some() => {
                     "requests cost more at equal traffic, and no function stands out"
                 }
+                _ if self.is_spread() => {
+                    "many functions are slower than in the instances beside it, and none stands out"
+                }
                 Some(_) => "its requests cost more than those of the instances beside it",
                 None => "all functions are slower than in the instances beside it, or it has more load",
             };
@@ -183,6 +186,9 @@ impl Regression {
 
     fn usual_remedy(&self, topic: Topic) -> Option<&'static str> {
         Some(match topic {
+            _ if self.is_spread() => {
+                "Compare the versions for the functions that have grown, and look for a library that they share."
+            }
             _ if self.requests.as_ref().and_then(TrafficChange::regression).is_some() => {
                 "Look for a change that affects all code: the flags of the build, the runtime, the machines, or the size of the requests."
             }

@@ -54,6 +54,7 @@ pub fn circumstances(report: &Report, remaining_causes: &[&Row], right: &SideFac
         is_of_runs: report.is_of_runs(),
         warm_up: if report.warnings.contains(&Warning::WarmingUp) { WarmUp::Slow } else { right.labels.warm_up },
         age_ms: 0,
+        is_spread: false,
     }
 }
 

@@ -29,9 +29,9 @@ use flamestore_model::{ProfileType, QuantityKind};
 
 use super::rollout::{self, ServingVersion};
 use super::run_time::{RunTime, Steps};
-use super::runs;
 use super::side::SideFacts;
 use super::standby::{self, cost};
+use super::{are_concurrent, runs};
 
 /// Pods send at different times, so two versions that end together can have their last profiles this far apart.
 const MAX_PROFILE_MS: i64 = MINUTE_MS;
@@ -117,15 +117,15 @@ fn has_shared_load(baseline: WholeSide<'_>, other: WholeSide<'_>) -> bool {
     !alone.is_empty() && !beside.is_empty() && cost(beside) < MAX_SHARED_COST * cost(alone)
 }
 
-/// Returns the longest stretch in which both sides ran, or `None` if each has a longer one without the other.
+/// Returns the longest stretch in which both sides ran, if they are concurrent by their longest stretches.
 fn time_together(Sides { before, after }: Sides<&RunTime>) -> Option<Range<i64>> {
     let only_before = before.without(after);
     let only_after = after.without(before);
     let both = before.without(&only_before);
     let together = both.longest_within(&RunTime::from(both.span()).without(&only_before).without(&only_after));
     let alone_ms = |side: &RunTime, other| side.longest_within(&RunTime::from(side.span()).without(other)).total_ms();
-    let min_ms = alone_ms(before, after).min(alone_ms(after, before)).max(1);
-    (together.total_ms() >= min_ms).then(|| together.span())
+    let alone_ms = Sides { before: alone_ms(before, after), after: alone_ms(after, before) };
+    are_concurrent(together.total_ms(), alone_ms).then(|| together.span())
 }
 
 /// Pods send at different times, so a side keeps an end that is only a little beyond the shared time.

@@ -7,8 +7,8 @@
 //!    An accepted finding never counts. The open findings of the continuous evaluation count even if the search has missed
 //!    them or has partial data.
 //! 2. It is *partial* if findings that would count may be missing.
-//! 3. It has *too little data* if no service got the version, if one has run it for too short a time, or if the search
-//!    could make no statement about one.
+//! 3. It has *too little data* if no service got the version, if one has run it or its latest deploy or restart for too short
+//!    a time, or if the search could make no statement about one.
 //! 4. It *passes*.
 //!
 //! Each deployment that got the version counts, so the outcome is that of the worst. The lack of data in one is excused if
@@ -31,8 +31,6 @@ use flamestore_report::regressions::{
     CheckStatus, DeployMark, Regression, RegressionKind, RegressionReport, RegressionState, ServiceCheck,
 };
 
-use crate::regressions::status::sufficiency_of;
-
 /// The options of a request. The default selects all findings, and asks for no outcome.
 #[derive(Debug, Default)]
 pub struct RolloutGate {
@@ -42,7 +40,7 @@ pub struct RolloutGate {
     /// Only functions whose share grew by at least this fraction of the whole.
     pub min_share: Option<f64>,
     pub wants_outcome: bool,
-    /// A version that has run for less time cannot pass.
+    /// A version or restart that has run for less time cannot pass.
     pub min_duration: Duration,
     pub counts_locks: bool,
     pub counts_notices: bool,
@@ -141,7 +139,7 @@ impl RolloutGate {
         }
         let Some(version) = &self.version else {
             let checks = deciding(report.services.iter().collect());
-            return self.first_lack(&checks, insufficiency);
+            return self.first_lack(&checks, |check| self.insufficiency(check));
         };
         let versions = versions_meant(version, &report.deploys);
         let running_time = |check: &ServiceCheck| running_time(check, &versions, &report.deploys);
@@ -154,8 +152,20 @@ impl RolloutGate {
             if running_time(check) < Some(self.min_duration) {
                 return Some(format!("{} {version} has run for less than --min-duration", check.program_name()));
             }
-            insufficiency(check)
+            self.insufficiency(check)
         })
+    }
+
+    /// A deploy is compared after five minutes, but only a large cause shows that early. So the latest one needs the same time as
+    /// a version that is asked for.
+    fn insufficiency(&self, check: &ServiceCheck) -> Option<String> {
+        if check.status == CheckStatus::Insufficient {
+            return status_words(check);
+        }
+        let age = Duration::from_millis(check.deploy_age_ms?.unsigned_abs());
+        let name = check.program_name();
+        (age < self.min_duration)
+            .then(|| format!("the latest deploy or restart of {name} has run for less than --min-duration"))
     }
 
     /// Returns the first lack that is not excused, and how to judge another deployment alone.
@@ -173,16 +183,12 @@ impl RolloutGate {
         // Queriers up to version 0.7 send no cost.
         let costs = check.cost.zip(stand_in(check, all).and_then(|judged| judged.cost));
         let is_small = costs.is_some_and(|(own, of_judged)| 2.0 * own < of_judged);
-        match sufficiency_of(check) {
-            Some(Sufficiency::TooFewSamples) => is_small,
+        match check.sufficiency {
+            Some(Sufficiency::TooFewSamples | Sufficiency::IdleDeploy) => is_small,
             Some(Sufficiency::TooShort) => is_small && self.version.is_none(),
             _ => false,
         }
     }
-}
-
-fn insufficiency(check: &ServiceCheck) -> Option<String> {
-    if check.status == CheckStatus::Insufficient { status_words(check) } else { None }
 }
 
 /// Returns the check of the same program and measure in the most expensive other deployment that was judged.
@@ -302,7 +308,7 @@ mod tests {
     use flamestore_detect::Method;
 
     use super::*;
-    use crate::regressions::status::Examination;
+    use crate::regressions::status::{Examination, ExaminationResult};
 
     const CPU: &str = "process_cpu:cpu:nanoseconds:cpu:nanoseconds";
 
@@ -310,6 +316,8 @@ mod tests {
         let check = |(profile_type, status): (&str, CheckStatus)| ServiceCheck {
             traffic: None,
             cost: None,
+            sufficiency: None,
+            deploy_age_ms: None,
             container: None,
             workload: None,
             deployment: Default::default(),
@@ -395,17 +403,17 @@ mod tests {
         assert_eq!(result(&["production", "staging"]), "too little data: app in staging: idle");
     }
 
-    /// Both `production`, with 10 cores, and `staging`, with one, have run version 2 from 1000 to 2000. A reason makes a check
+    /// Both `production`, with 10 cores, and `staging`, with one, have run version 2 from 1000 to 2000. A lack makes a check
     /// insufficient.
-    fn two_deployments(reasons: [Option<&str>; 2]) -> RegressionReport {
+    fn two_deployments(lacks: [Option<Sufficiency>; 2]) -> RegressionReport {
         let mut report = RegressionReport::default();
-        for ((name, cost), reason) in [("production", 10.0), ("staging", 1.0)].into_iter().zip(reasons) {
+        for ((name, cost), lack) in [("production", 10.0), ("staging", 1.0)].into_iter().zip(lacks) {
             let selector = format!("{{env={name:?}}}");
             let deployment = serde_json::json!({"labels": {"environment": name}, "name": name, "selector": selector});
-            let status = if reason.is_some() { "insufficient" } else { "examined" };
+            let ExaminationResult { status, reason, lack, .. } = examined(lack.unwrap_or(Sufficiency::Enough));
             let check = serde_json::json!({
                 "service": "app", "deployment": deployment, "profileType": CPU, "status": status, "reason": reason,
-                "cost": cost,
+                "sufficiency": lack, "cost": cost,
             });
             let deploy = serde_json::json!({
                 "service": "app", "deployment": deployment, "version": "2", "versionLabel": "version",
@@ -421,8 +429,7 @@ mod tests {
         RolloutGate { version: Some("2".into()), wants_outcome: true, ..RolloutGate::default() }
     }
 
-    /// Returns the reason that an examination gives.
-    fn reason_of(sufficiency: Sufficiency) -> String {
+    fn examined(sufficiency: Sufficiency) -> ExaminationResult {
         let examination = Examination {
             method: Method::Locks,
             sufficiency,
@@ -440,7 +447,7 @@ mod tests {
             load_change: None,
             remarks: &[],
         };
-        examination.outcome().reason.unwrap()
+        examination.outcome()
     }
 
     #[test]
@@ -461,10 +468,10 @@ mod tests {
 
     #[test]
     fn an_idle_deployment_is_named_and_does_not_block_a_judged_one() {
-        let idle = reason_of(Sufficiency::TooFewSamples);
-        let young = reason_of(Sufficiency::YoungDeploy);
+        let idle = Sufficiency::TooFewSamples;
+        let young = Sufficiency::YoungDeploy;
         let gate = gate_of_version_2();
-        let idle_staging = two_deployments([None, Some(idle.as_str())]);
+        let idle_staging = two_deployments([None, Some(idle)]);
         let text = gate.judge(&idle_staging).text;
         let named = "not judged: app in staging (the profiles have too few samples)";
         assert_eq!(text, format!("no regression was found for app in production; {named}"));
@@ -472,20 +479,41 @@ mod tests {
         briefly.deploys[1].last_ms = 1100;
         let patient = RolloutGate { min_duration: Duration::from_secs(1), ..gate_of_version_2() };
         assert_eq!(patient.judge(&briefly).text, text);
-        for reason in [idle.as_str(), young.as_str()] {
-            assert_eq!(gate.judge(&two_deployments([Some(reason), None])).outcome, TooLittleData);
-            assert_eq!(gate.judge(&two_deployments([Some(reason), Some(idle.as_str())])).outcome, TooLittleData);
+        for lack in [idle, young, Sufficiency::IdleDeploy] {
+            assert_eq!(gate.judge(&two_deployments([Some(lack), None])).outcome, TooLittleData);
+            assert_eq!(gate.judge(&two_deployments([Some(lack), Some(idle)])).outcome, TooLittleData);
         }
-        let waiting = gate.judge(&two_deployments([None, Some(young.as_str())])).text;
+        let waiting = gate.judge(&two_deployments([None, Some(young)])).text;
         let way_out = r#"to judge only app in production, add the labels {env="production"} to the selector"#;
-        assert_eq!(waiting, format!("too little data: app in staging: {young}; {way_out}"));
+        assert_eq!(
+            waiting,
+            format!("too little data: app in staging: the latest deploy or restart is too young to judge; {way_out}")
+        );
+    }
+
+    #[test]
+    fn a_deploy_or_restart_needs_the_least_duration_with_or_without_a_version() {
+        let outcome_at = |age_ms: Option<i64>, version: Option<&str>| {
+            let mut report = two_deployments([None, None]);
+            report.services[0].deploy_age_ms = age_ms;
+            let version = version.map(str::to_owned);
+            RolloutGate { version, min_duration: Duration::from_secs(1), ..RolloutGate::default() }
+                .judge(&report)
+                .outcome
+        };
+        for version in [None, Some("2")] {
+            assert_eq!(
+                [Some(999), Some(1000), None].map(|age| outcome_at(age, version)),
+                [TooLittleData, Passes, Passes]
+            );
+        }
     }
 
     #[test]
     fn a_standby_blocks_if_it_has_got_traffic_or_a_cost_is_unknown() {
-        let idle = reason_of(Sufficiency::TooFewSamples);
+        let idle = Sufficiency::TooFewSamples;
         let outcome_with = |of_judged: Option<f64>, of_standby: Option<f64>| {
-            let mut report = two_deployments([None, Some(idle.as_str())]);
+            let mut report = two_deployments([None, Some(idle)]);
             report.services[0].cost = of_judged;
             report.services[1].cost = of_standby;
             gate_of_version_2().judge(&report).outcome
@@ -498,13 +526,13 @@ mod tests {
 
     #[test]
     fn a_new_deployment_blocks_only_if_it_is_large_or_got_the_version() {
-        let short = reason_of(Sufficiency::TooShort);
-        let new_staging = two_deployments([None, Some(short.as_str())]);
+        let short = Sufficiency::TooShort;
+        let new_staging = two_deployments([None, Some(short)]);
         assert_eq!(RolloutGate::default().judge(&new_staging).outcome, Passes);
         assert_eq!(gate_of_version_2().judge(&new_staging).outcome, TooLittleData);
         // The names do not count: `production` is new, and `staging` has one core.
         let outcome_with_new = |cores: f64| {
-            let mut report = two_deployments([Some(short.as_str()), None]);
+            let mut report = two_deployments([Some(short), None]);
             report.services[0].cost = Some(cores);
             RolloutGate::default().judge(&report).outcome
         };

@@ -3,8 +3,9 @@
 //! The largest node of the function decides. The runtime and the standard library work for the nearest other code above them. So
 //! in `run;sentry_sdk.send;gzip.compress`, the time of `compress` belongs to `sentry_sdk`.
 
+use flamestore_detect::profiling_nodes;
 use flamestore_flamegraph::{FrameOrigin, Tree};
-use flamestore_model::frame::{CodeKind, OwnCode, is_agent, is_profiler};
+use flamestore_model::frame::{CodeKind, OwnCode};
 use flamestore_report::regressions::PROFILING;
 
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -21,7 +22,7 @@ pub fn owner_in(tree: &Tree, function: &str, own: OwnCode<'_>) -> Owner {
     let largest = nodes.max_by_key(|(_, total)| *total).map(|(node, _)| node);
     let stack = std::iter::successors(largest, |node| Some(tree.parents()[*node as usize]));
     let mut origins = stack.take_while(|node| *node != 0).filter_map(|node| tree.origin(node));
-    if is_profiling(origins.clone()) {
+    if largest.is_some_and(|node| profiling_nodes(tree)[node as usize]) {
         return Owner { library: Some(PROFILING.to_owned()), is_inferred: false };
     }
     let Some(FrameOrigin { kind, library, file }) = origins.find(|origin| !works_for_its_caller(origin)) else {
@@ -32,14 +33,6 @@ pub fn owner_in(tree: &Tree, function: &str, own: OwnCode<'_>) -> Owner {
         CodeKind::Dependency => Owner { library: Some(library.clone()), is_inferred: false },
         _ => Owner::default(),
     }
-}
-
-/// Returns whether a stack, from its leaf upwards, is the work of a profiler or of its agent. A library that a profiler calls
-/// works for it. One that an agent calls may only be traced.
-fn is_profiling<'a>(stack: impl Iterator<Item = &'a FrameOrigin> + Clone) -> bool {
-    let mut below_own_code = stack.take_while(|origin| origin.kind != CodeKind::Own);
-    let nearest = below_own_code.clone().find(|origin| !works_for_its_caller(origin));
-    nearest.is_some_and(|origin| is_agent(&origin.library)) || below_own_code.any(|origin| is_profiler(&origin.library))
 }
 
 fn works_for_its_caller(origin: &FrameOrigin) -> bool {

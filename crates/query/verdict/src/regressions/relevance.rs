@@ -77,13 +77,12 @@ pub fn apply<E>(detection: &mut Detection<E>, min_change: f64) {
 /// Returns whether a finding is a notice whose causes add less than half of the limit, or whose whole cost has fallen. Its
 /// alert then ends, as that of a cause that added 6 % in its first minutes and 1 % since. It stays if the causes vary between
 /// 4 and 6 %, or the whole cost between 1 and 3 %. `all` are the findings of its analysis.
-pub fn is_far_below_limit(found: &Finding, all: &[Finding], min_change: f64) -> bool {
-    let unjudged = |one: &Finding| Finding { notice_reason: None, ..one.clone() };
-    if !found.is_notice() || unjudged(found).is_notice() || !is_part_of_cost(found) {
+pub fn is_far_below_limit<'a>(found: &Finding, all: impl IntoIterator<Item = &'a Finding>, min_change: f64) -> bool {
+    if found.notice_reason.is_none() || found.has_weak_evidence() || !is_part_of_cost(found) {
         return false;
     }
-    let causes = Vec::from_iter(all.iter().map(unjudged));
-    change_of_causes(found, &causes) < min_change / 2.0 || change_of_whole_cost(found).is_some_and(|whole| whole < 0.0)
+    let causes = all.into_iter().filter(|other| !other.has_weak_evidence());
+    change_of_causes(found, causes) < min_change / 2.0 || change_of_whole_cost(found).is_some_and(|whole| whole < 0.0)
 }
 
 /// Applies the rules to a finding that has the whole change of its version.
@@ -96,7 +95,7 @@ fn why_notice(found: &Finding, all: &[Finding], min_change: f64) -> Option<Strin
     if !is_part_of_cost(found) {
         return None;
     }
-    if change_of_causes(found, all) < min_change {
+    if change_of_causes(found, all.iter().filter(|other| !other.is_notice())) < min_change {
         return Some(format!("the causes of this change add less than {} %", (min_change * 1000.0).round() / 10.0));
     }
     let whole = change_of_whole_cost(found)?;
@@ -114,8 +113,8 @@ fn is_part_of_cost(found: &Finding) -> bool {
     found.leak().is_none() && found.waiting().is_none()
 }
 
-fn change_of_causes(found: &Finding, all: &[Finding]) -> f64 {
-    all.iter().filter(|other| !other.is_notice() && adds_to(other, found)).map(change_with_effects).sum()
+fn change_of_causes<'a>(found: &Finding, causes: impl Iterator<Item = &'a Finding>) -> f64 {
+    causes.filter(|other| adds_to(other, found)).map(change_with_effects).sum()
 }
 
 /// Returns the larger of two figures, because each can hide a regression. The measured one does at a lower load. The one at equal

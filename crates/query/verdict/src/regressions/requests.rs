@@ -64,7 +64,7 @@ pub fn is_untested(known: &Finding, method: Method) -> bool {
 /// Returns whether a finding about all functions is only more load: a request costs hardly more than other causes explain.
 pub fn is_only_load(found: &Finding, changes: Changes<'_>) -> bool {
     let other_causes = found.measured.map_or(0.0, |measured| measured.other_functions);
-    changes.of_cost_at_equal_mix() / (1.0 + other_causes) < 1.0 + MIN_CONFIRMED_PART * MIN_CHANGE
+    changes.of_cost_at_equal_mix() / (1.0 + other_causes) < 1.0 + MIN_CONFIRMED_PART * found.change.min(MIN_CHANGE)
 }
 
 /// Returns the parts of the sides of a finding in which its size was measured. Its requests are those of the same minutes.
@@ -93,14 +93,17 @@ fn is_of_same_deploy(found: &Finding, deploy: &Finding) -> bool {
 /// Turns an unexplained deploy into a finding, if its requests all cost more.
 pub fn about_all_requests(deploy: Finding, requests: TrafficChange, changes: Changes<'_>) -> Option<Finding> {
     let change = requests.regression()?;
-    let other_functions = deploy.measured?.other_functions;
+    let MeasuredChange { other_functions, at_equal_load, .. } = deploy.measured?;
     let of_all_functions = change * (1.0 + other_functions);
     let of_instance = changes.of_cost_per_instance() - 1.0;
     let share = change / (1.0 + change);
     Some(Finding {
         change,
         shares: Sides { before: ShareEstimate { share: 1.0 - share, ..deploy.shares.before }, ..deploy.shares },
-        measured: Some(MeasuredChange::new(of_instance, of_all_functions, 0.0, other_functions)),
+        measured: Some(MeasuredChange {
+            at_equal_load,
+            ..MeasuredChange::new(of_instance, of_all_functions, 0.0, other_functions)
+        }),
         cost: deploy.cost * share,
         requests: Some(requests),
         ..deploy

@@ -8,7 +8,7 @@
 
 use flamestore_detect::{Finding, LoadChange, MAX_DEPLOYS, MIN_AGE_OF_STEP_MS, Method, Sufficiency};
 use flamestore_model::time_text::rfc3339;
-use flamestore_report::regressions::{CheckStatus, ServiceCheck};
+use flamestore_report::regressions::CheckStatus;
 use flamestore_report::traffic::RequestVerdict;
 
 use super::requests::TrafficRemark;
@@ -41,6 +41,8 @@ pub struct Examination<'a> {
 pub struct ExaminationResult {
     pub status: CheckStatus,
     pub reason: Option<String>,
+    /// Set if a lack of data is the reason.
+    pub lack: Option<Sufficiency>,
     /// The changes that the counts of requests explain.
     pub traffic: Option<String>,
 }
@@ -49,18 +51,23 @@ impl Examination<'_> {
     pub fn outcome(&self) -> ExaminationResult {
         let explained = self.remarks.iter().filter(|remark| remark.verdict.is_none());
         let traffic = joined(explained.map(|remark| remark.text.as_str()).collect());
+        let result = |status, reason| ExaminationResult { status, reason, lack: None, traffic };
         if let Some(reason) = self.why_partial() {
-            return ExaminationResult { status: CheckStatus::Partial, reason: Some(reason.to_owned()), traffic };
+            return result(CheckStatus::Partial, Some(reason.to_owned()));
         }
-        if let Some(reason) = self.why_insufficient() {
-            return ExaminationResult { status: CheckStatus::Insufficient, reason: Some(reason.to_owned()), traffic };
+        if self.may_miss_leak {
+            let reason = "the profiler sends only new objects, so it cannot see a leak";
+            return result(CheckStatus::Insufficient, Some(reason.to_owned()));
+        }
+        if let Some(reason) = lack_words(self.sufficiency) {
+            let lack = Some(self.sufficiency);
+            return ExaminationResult { lack, ..result(CheckStatus::Insufficient, Some(reason.to_owned())) };
         }
         if let Some(step) = self.young_step {
-            return ExaminationResult { status: CheckStatus::Insufficient, reason: Some(young_words(step)), traffic };
+            return result(CheckStatus::Insufficient, Some(young_words(step)));
         }
         let is_undecided = self.remarks.iter().any(|remark| remark.verdict == Some(RequestVerdict::OtherTraffic));
-        let status = if is_undecided { CheckStatus::Insufficient } else { CheckStatus::Examined };
-        ExaminationResult { status, reason: self.limits(), traffic }
+        result(if is_undecided { CheckStatus::Insufficient } else { CheckStatus::Examined }, self.limits())
     }
 
     fn why_partial(&self) -> Option<&'static str> {
@@ -73,13 +80,6 @@ impl Examination<'_> {
         } else {
             None
         }
-    }
-
-    fn why_insufficient(&self) -> Option<&'static str> {
-        if self.may_miss_leak {
-            return Some("the profiler sends only new objects, so it cannot see a leak");
-        }
-        lack_words(self.sufficiency)
     }
 
     /// Returns the limits of a search that had enough data.
@@ -123,15 +123,8 @@ fn lack_words(sufficiency: Sufficiency) -> Option<&'static str> {
         Sufficiency::TooShort => Some("the history is too short for a baseline"),
         Sufficiency::TooFewSamples => Some("the profiles have too few samples"),
         Sufficiency::YoungDeploy => Some("the latest deploy or restart is too young to judge"),
+        Sufficiency::IdleDeploy => Some("the instances of the latest deploy or restart have too few samples"),
     }
-}
-
-/// Returns the lack of data that made a check insufficient, or `None` if it has another reason. A querier sends a check in the
-/// format of the API, which has only the words.
-pub(crate) fn sufficiency_of(check: &ServiceCheck) -> Option<Sufficiency> {
-    let reason = check.reason.as_deref()?;
-    let lacks = [Sufficiency::NoData, Sufficiency::TooShort, Sufficiency::TooFewSamples, Sufficiency::YoungDeploy];
-    lacks.into_iter().find(|lack| lack_words(*lack) == Some(reason))
 }
 
 fn joined(clauses: Vec<&str>) -> Option<String> {

@@ -35,12 +35,20 @@ pub struct Circumstances {
     pub warm_up: WarmUp,
     /// The age that the processes of the later side are known to have at its start.
     pub age_ms: i64,
+    /// Many functions have grown against the others, which another machine does not explain.
+    pub is_spread: bool,
+}
+
+impl Circumstances {
+    fn min_change(self) -> f64 {
+        if self.is_spread { flamestore_detect::MIN_SPREAD_CHANGE } else { MIN_CHANGE }
+    }
 }
 
 /// Returns `None` if the requests cost about the same. A verdict that [`may_be_warm_up`] needs a second look.
 pub(super) fn judge(changes: Changes<'_>, circumstances: Circumstances) -> Option<AllRequests> {
     let change = unexplained_change(changes, circumstances);
-    if change < MIN_CHANGE.max(circumstances.noise) {
+    if change < circumstances.min_change().max(circumstances.noise) {
         return None;
     }
     let marks = changes.traffic.before.profiles.marks | changes.traffic.after.profiles.marks;
@@ -64,7 +72,7 @@ pub fn may_be_warm_up(verdict: RequestVerdict, circumstances: Circumstances) -> 
 
 /// Returns whether the sides still show the growth. The later one must be cut to its [`warm_time`].
 pub fn lasts(warm: Changes<'_>, circumstances: Circumstances) -> bool {
-    unexplained_change(warm, circumstances) >= MIN_CHANGE
+    unexplained_change(warm, circumstances) >= circumstances.min_change()
 }
 
 /// Returns the time in which the processes of the later side are warm, unless it is too short.
@@ -142,6 +150,14 @@ mod tests {
         ] {
             assert_eq!(verdict(&after, Circumstances::default()), expected, "{case}");
         }
+    }
+
+    #[test]
+    fn a_spread_growth_counts_from_a_tenth_at_equal_traffic() {
+        let spread = Circumstances { is_spread: true, ..Circumstances::default() };
+        let verdicts = [1.08, 1.15].map(|cost| verdict(&scaled(3.0, 1.0, cost), spread));
+        assert_eq!(verdicts, [None, Some(RequestVerdict::CostMore)]);
+        assert_eq!(verdict(&scaled(3.0, 0.5, 0.58), spread), Some(RequestVerdict::LessTraffic));
     }
 
     #[test]

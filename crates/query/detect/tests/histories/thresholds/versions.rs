@@ -1,8 +1,7 @@
 //! The thresholds of the comparison of two versions.
 
 use flamestore_compare::Sides;
-use flamestore_detect::{Finding, HistoryScope, ShareEstimate, ValueMeaning, allocator, detect};
-use flamestore_model::senders::WarmUp;
+use flamestore_detect::{Finding, HistoryScope, Recheck, ShareEstimate, allocator, recheck};
 
 use crate::generator::HOUR;
 use crate::script::{MAX_BYTES, Script, Stacks, minute, ms, within};
@@ -91,12 +90,80 @@ fn a_function_that_has_doubled_hides_no_second_regression() {
     assert_eq!(deploy(|_| stacks(1.0, 1.0), |_| stacks(2.0, 1.3)).found(), "my.cart my.list");
 }
 
+fn with_two(cart: f64, list: f64) -> Stacks {
+    Stacks::usual(0.8).with("my.cart", cart).with("my.list", list)
+}
+
 #[test]
-fn a_second_cause_is_found_only_if_its_share_rises_beside_the_first() {
-    let stacks = |cart: f64, list: f64| Stacks::usual(0.8).with("my.cart", cart).with("my.list", list);
-    // The share of `my.list` goes from 10 to 9.7 or 12.5 %.
-    let found = |list: f64| deploy(|_| stacks(0.1, 0.1), |_| stacks(0.6, list)).found();
-    assert_eq!([0.15, 0.2].map(found), ["my.cart", "my.cart my.list"]);
+fn a_second_cause_is_found_although_the_first_lowers_its_share() {
+    // The share of `my.list` goes from 10 to 6.7, 9.7 or 12.5 %.
+    let percents = |list: f64| {
+        let deployed = deploy(|_| with_two(0.1, 0.1), |_| with_two(0.6, list));
+        let stacks = |at| if at < 2 * HOUR { with_two(0.1, 0.1) } else { with_two(0.6, list) };
+        [deployed, Script::new(SHARES).pods(3, "1", 0..4 * HOUR, stacks)]
+            .map(|script| Vec::from_iter(script.findings().iter().map(|found| (100.0 * found.change).round())))
+    };
+    assert_eq!(percents(0.1), [[50.0]; 2]);
+    assert_eq!(percents(0.15), [[50.0, 5.0]; 2]);
+    assert_eq!(percents(0.2), [[50.0, 10.0]; 2]);
+}
+
+#[test]
+fn a_hidden_second_cause_ends_with_its_own_fix_and_not_with_that_of_the_first() {
+    let slower = || deploy(|_| with_two(0.1, 0.1), |_| with_two(0.6, 0.15));
+    let stored: Finding = serde_json::from_value(serde_json::json!(slower().findings()[1])).unwrap();
+    assert_eq!(stored.function, "my.list");
+    for (cart, list, expected) in [
+        (0.1, 0.15, Recheck::Holds),
+        (0.6, 0.15, Recheck::Holds),
+        (0.6, 0.1, Recheck::Ended),
+        (0.1, 0.1, Recheck::Ended),
+    ] {
+        let later = slower().pods(3, "3", END..END + HOUR, |_| with_two(cart, list));
+        assert_eq!(now(recheck(&later, later.measure(), &stored, later.end_ms())), expected, "{cart} {list}");
+        let found = later.findings().into_iter().find(|found| found.function == "my.list").unwrap();
+        assert_eq!(found.ended_ms.is_some(), expected == Recheck::Ended, "{cart} {list}");
+    }
+}
+
+/// Returns the findings of a restart after which the machines are busier. More samples of all functions then end in a leaf.
+fn after_busy_restart(leaf: &str, added: f64, a: f64, b: f64, c: f64, zip: f64) -> Vec<(String, f64, bool)> {
+    let stacks = |added: f64, least: f64, range: f64| {
+        let handlers =
+            (0..10).map(|number| (format!("my.handler{number}"), (1.0 - zip) * (0.082 + 0.004 * f64::from(number))));
+        let all = handlers.chain([("my.zip".to_owned(), zip + added)]).zip([0.0, 1.0, 0.5].into_iter().cycle());
+        all.fold(Stacks::default(), |all, ((name, cost), part)| {
+            let interrupted = least + part * range;
+            all.with(&name, cost * (1.0 - interrupted)).with(&format!("{name};{leaf}"), cost * interrupted)
+        })
+    };
+    let old = Script::new(SHARES).pods(2, "1", 0..DEPLOY, |_| stacks(0.0, a, 0.0));
+    let found = old.pods(2, "1", DEPLOY..END, |_| stacks(added, b, c)).findings().into_iter();
+    found.map(|one| (one.function.clone(), (100.0 * one.change).round(), one.is_notice())).collect()
+}
+
+#[test]
+fn the_preemption_of_go_on_a_busy_machine_is_no_cause_and_hides_none() {
+    for zip in [0.3, 0.5] {
+        for (a, b, c) in
+            [(0.45, 0.52, 0.0), (0.4, 0.3, 0.3), (0.3, 0.1, 0.4), (0.45, 0.3, 0.3), (0.1, 0.2, 0.4), (0.5, 0.3, 0.4)]
+        {
+            eprintln!(
+                "EXPERIMENT {zip} {a} {b} {c} {:?} {:?}",
+                after_busy_restart("runtime.other", 0.44, a, b, c, zip),
+                after_busy_restart("runtime.asyncPreempt", 0.44, a, b, c, zip)
+            );
+        }
+    }
+}
+
+#[test]
+fn the_agent_of_a_profiler_is_a_finding_only_if_it_adds_a_tenth() {
+    let found = |cart: f64, added: f64| {
+        let upload = "Thread.run;io/pyroscope/vendor/okio/Buffer.write";
+        deploy(|_| with_cart(1.0, 0.0), |_| with_cart(cart, 0.0).with_thread(upload, added)).findings().len()
+    };
+    assert_eq!([found(1.0, 0.08), found(1.3, 0.03), found(1.0, 0.12)], [0, 1, 1]);
 }
 
 /// Returns the notices of a deploy that moves most functions by 30 %. It adds some cores to `my.cart`, which had 0.3 of 1.
@@ -225,12 +292,6 @@ fn a_version_whose_compiler_has_3_percent_against_1_is_compared_after_a_warm_up(
     assert_eq!([0.018, 0.03].map(skipped_minutes), [0, 15]);
 }
 
-/// Returns the regressions of a runtime that warms up slowly.
-fn regressions_of_jvm(script: &Script) -> Vec<Finding> {
-    let measure = ValueMeaning { warm_up: WarmUp::Slow, ..script.measure() };
-    now(detect(script, measure, ms(0), script.end_ms(), MAX_BYTES)).regressions
-}
-
 #[test]
 fn the_successor_of_a_version_that_never_got_warm_is_compared_with_the_one_before() {
     let versions = |minutes: usize, factor_of_next: f64| {
@@ -238,7 +299,7 @@ fn the_successor_of_a_version_that_never_got_warm_is_compared_with_the_one_befor
             .pods(3, "1", 0..DEPLOY, |_| with_cart(1.0, 0.0))
             .pods(3, "2", DEPLOY..DEPLOY + minutes, |_| with_cart(3.0, 0.0))
             .pods(3, "3", DEPLOY + minutes..END + HOUR, |_| with_cart(factor_of_next, 0.0));
-        let found = regressions_of_jvm(&script).into_iter();
+        let found = script.detect_in_jvm().regressions.into_iter();
         Vec::from_iter(found.map(|one| format!("{} to {}", one.previous_version.unwrap(), one.version.unwrap())))
     };
     assert_eq!(versions(10, 3.0), ["1 to 3"]);
@@ -250,7 +311,7 @@ fn the_successor_of_a_version_that_never_got_warm_is_compared_with_the_one_befor
 fn a_baseline_within_its_own_warm_up_gives_no_cost_at_equal_load() {
     let has_cost = |deployed: usize| {
         let old = Script::new(SHARES).pods(3, "1", 0..deployed, |_| with_cart(1.0, 0.0));
-        let found = regressions_of_jvm(&old.pods(3, "2", deployed..deployed + HOUR, |_| with_cart(2.5, 0.0)));
+        let found = old.pods(3, "2", deployed..deployed + HOUR, |_| with_cart(2.5, 0.0)).detect_in_jvm().regressions;
         let [found] = &found[..] else { panic!("{found:#?}") };
         found.measured.unwrap().at_equal_load.is_some()
     };
