@@ -3,7 +3,7 @@
 //! Each version in `tests/golden/summaries` has the same two hours of four services. They use 1, 2, 3 and 4 cores in a
 //! function of their own, and half a core each in `gc`. In `1-only`, version 0.3.0 has deleted the profiles. From `3` on,
 //! each service runs in two zones, and the block is not split. In `4-marks`, the sample rate of `cart` was assumed, and
-//! `shop` has a tiny further profile without a duration. `4-details` is `4` with the details of its day.
+//! `shop` has a tiny further profile without a duration. `4-details` is `4` with the details of its day, and `5` is that in two parts.
 
 use std::path::Path;
 
@@ -148,7 +148,40 @@ fn summaries_keep_the_marks_that_version_0_5_adds() {
 
 #[test]
 fn the_details_that_version_0_7_adds_answer_without_blocks() {
-    let bucket = bucket("4-details");
+    check_details("4-details");
+}
+
+#[test]
+fn the_parts_that_version_0_8_adds_answer_without_blocks() {
+    assert_eq!(blocks_of_whole_hours_in_a_cluster("5"), 0);
+    check_details("5");
+}
+
+#[test]
+fn parts_are_joined_for_version_0_7() {
+    let bucket = bucket("5");
+    let server = start(&bucket, &[KEEP_SUMMARIES, "-compactor.summary-part-services=0"]);
+    until("whole summaries", || {
+        let days = std::fs::read_dir(bucket.path().join("anonymous/summaries/day")).unwrap();
+        let days = days.map(|day| day.unwrap().path()).filter(|day| !day.ends_with("parts"));
+        let is_whole = Vec::from_iter(days.map(|day| day.join("functions.parquet").exists()));
+        if is_whole == [true] { Ok(()) } else { Err(format!("{is_whole:?}")) }
+    });
+    assert_eq!(costs(&server.client(), "function", START).unwrap(), (functions(), 0));
+}
+
+#[test]
+fn a_missing_part_fails_the_verification() {
+    let bucket = bucket("5");
+    let verify = || run_at("", &["blocks", "verify", &shared_directory(bucket.path())[0].replacen('-', "--", 1)], b"");
+    assert!(verify().text().ends_with("and 3 summaries: all is what was written\n"));
+    std::fs::remove_dir_all(bucket.path().join("anonymous/summaries/day/parts")).unwrap();
+    let ran = verify();
+    assert!(ran.code == Some(8) && String::from_utf8_lossy(&ran.out).contains("day/parts/"), "{ran:?}");
+}
+
+fn check_details(version: &str) {
+    let bucket = bucket(version);
     let server = start(&bucket, &[KEEP_SUMMARIES, "-compactor.disabled-tenants=anonymous"]);
     assert_eq!(check_days(&server.client()), 0);
 
@@ -181,7 +214,7 @@ fn a_day_of_version_0_6_gets_its_details() {
 
 #[test]
 fn costs_remain_after_the_profiles_have_expired() {
-    for version in ["1-only", "1", "2", "3", "4"] {
+    for version in ["1-only", "1", "2", "3", "4", "5"] {
         let bucket = bucket(version);
         let server = start(&bucket, &[EXPIRE, KEEP_SUMMARIES, "-compactor.cleanup-interval=200ms"]);
         if version != "1-only" {
@@ -189,7 +222,7 @@ fn costs_remain_after_the_profiles_have_expired() {
         }
         assert_eq!(costs(&server.client(), "function", START + 1800).unwrap().0, functions());
         assert_samples_have_expired(&server.client());
-        if ["3", "4"].contains(&version) {
+        if ["3", "4", "5"].contains(&version) {
             assert_eq!(costs(&server.client(), "zone", START).unwrap().0, json!([["a", 6000], ["b", 6000]]));
         }
     }
@@ -317,10 +350,14 @@ fn damaged_and_missing_summaries_fail_the_verification() {
 
 /// Checks the most expensive function of the first recipe, and returns the rows of all.
 pub(super) fn run_recipes(engine: &str) -> Value {
+    run_recipes_on(engine, "4")
+}
+
+fn run_recipes_on(engine: &str, version: &str) -> Value {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let mut script = python("summaries.py");
     script.env("SPARK_LOCAL_IP", "127.0.0.1").arg(engine).arg(root.join("../docs/reference/summary-format.md"));
-    let found = answer(script.arg(root.join("golden/summaries/4/anonymous")));
+    let found = answer(script.arg(root.join(format!("golden/summaries/{version}/anonymous"))));
     assert_eq!(found[0][0], json!(["users.work", "users", 4 * 7_200_000_000_000_i64, 4 * 7_200_000_000_000_i64]));
     found
 }
@@ -333,4 +370,5 @@ fn duckdb_runs_the_recipes_for_summaries() {
     }
     let found = run_recipes("duckdb");
     assert_eq!(found[1][0], json!(["2025-11-21", "cart", 3.0]));
+    assert_eq!(run_recipes_on("duckdb", "5")[1], found[1]);
 }

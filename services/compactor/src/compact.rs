@@ -15,7 +15,7 @@ use crate::metrics::TenantJobs;
 use crate::run::Compactor;
 
 impl Compactor {
-    /// Merges blocks, and then writes the summaries that are due.
+    /// Merges blocks, and then queues the tenant for its summaries.
     pub(crate) async fn compact(&self, tenant: &TenantId) -> Result<(), Fault> {
         let index = self.admin.index(tenant);
         let (view, merged) = match Box::pin(self.merge_blocks(&index)).await {
@@ -23,9 +23,8 @@ impl Compactor {
             merged => (self.admin.view_for_plans(&index).await?, merged.map(drop)),
         };
         let merged = merged.and(Box::pin(self.settle_days(&index, &view)).await);
-        let is_large = self.is_large(&view);
-        let summarised = merged.and(Box::pin(self.summarise(&index, view)).await);
-        if is_large { summarised.and(Box::pin(self.summarise_recent(tenant)).await) } else { summarised }
+        self.queue_summaries(tenant, view);
+        merged
     }
 
     /// Merges until no job is due or `max_time_on_tenant` is over. Returns the last view if no job was due in it.

@@ -31,6 +31,8 @@ pub struct CompactorConfig {
     pub concurrency: usize,
     /// Maximum time spent on one tenant per run. `None` means no limit.
     pub max_time_on_tenant: Option<Duration>,
+    /// Number of usual services in a new part of a summary. 0 keeps summaries whole.
+    pub summary_part_services: usize,
     /// Rules for free disk space. `None` disables the check.
     pub disk: Option<DiskRules>,
     /// `None` keeps each index in one object, which version 0.7 can read.
@@ -68,6 +70,7 @@ impl CompactorConfig {
             data_dir: compactor.data_dir.clone(),
             concurrency: compactor.compaction_concurrency,
             max_time_on_tenant: compactor.max_compaction_time,
+            summary_part_services: compactor.summary_part_services,
             disk: DiskRules::of(config),
             manifests: compactor.index_manifests.then(ManifestRules::default),
             enabled_tenants: compactor.enabled_tenants.clone(),

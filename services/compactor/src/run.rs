@@ -29,6 +29,8 @@ use crate::idle::{CHECK_EVERY, Idle};
 use crate::index_form::Members;
 use crate::lease::Leases;
 use crate::metrics::{BlocksByTenant, CompactorMetrics, TenantTotals};
+use crate::summaries::{MergeRound, SummaryQueue};
+use crate::summary_sweep::CheckedDrafts;
 
 /// A shorter interval of compactions or cleanups would keep a core busy.
 const MIN_INTERVAL: Duration = Duration::from_millis(10);
@@ -76,6 +78,8 @@ pub struct Compactor {
     pub(crate) idle: Idle,
     /// The tenants that get summaries of five minutes.
     pub(crate) large_tenants: Mutex<BTreeSet<TenantId>>,
+    pub(crate) summary_queue: SummaryQueue,
+    pub(crate) checked_drafts: CheckedDrafts,
     pub(crate) duplicates: DuplicateRequests,
     /// Start time of this process. Older unfinished files belong to other processes.
     pub(crate) started_ms: i64,
@@ -106,6 +110,8 @@ impl Compactor {
             merging: Default::default(),
             idle: Idle::default(),
             large_tenants: Mutex::default(),
+            summary_queue: SummaryQueue::default(),
+            checked_drafts: CheckedDrafts::default(),
             duplicates: DuplicateRequests::new(),
             started_ms,
         }
@@ -136,7 +142,7 @@ impl Compactor {
                 let _compacting = self.compacting.lock().await;
                 match duplicates {
                     Some(request) => self.serve_duplicates(request).await,
-                    None => drop(self.compact_changed().await),
+                    None => drop(self.compact_round(true).await),
                 }
             }
         };
@@ -145,7 +151,8 @@ impl Compactor {
             () = stop => {}
             () = cleanups => {}
             () = compactions => {}
-            () = self.summarise_recent_periodically() => {}
+            () = self.summarise_continually() => {}
+            () = self.watch_large_tenants() => {}
             // Runs concurrently, because the disk may fill up during a merge, also because of it.
             () = self.watch_disk_space() => {}
         }
@@ -164,14 +171,17 @@ impl Compactor {
 
     /// Compacts all tenants once. Returns the last error.
     pub async fn compact_all(&self) -> Result<(), Fault> {
-        self.compact_round(false).await
+        let merged = self.compact_round(false).await;
+        merged.and(self.summarise_queued().await)
     }
 
     /// Compacts the tenants that are not idle, once. Returns the last error.
     pub async fn compact_changed(&self) -> Result<(), Fault> {
-        self.compact_round(true).await
+        let merged = self.compact_round(true).await;
+        merged.and(self.summarise_queued().await)
     }
 
+    /// Merges the blocks of the tenants, and queues their summaries.
     async fn compact_round(&self, passes_over_idle: bool) -> Result<(), Fault> {
         self.metrics.runs_started_total.inc();
         let tenants = self.tenant_names().await.inspect_err(|fault| {
@@ -179,7 +189,7 @@ impl Compactor {
             self.metrics.run_ended(0, 1, 0, self.clock.now_millis());
         })?;
         let mut processed = 0;
-        let mut failed = 0;
+        let mut failed = BTreeSet::new();
         let mut last = Ok(());
         for tenant in tenants.iter().filter(|t| self.config.compacts(t)) {
             let compacted = match passes_over_idle && self.has_no_jobs(tenant) {
@@ -188,13 +198,13 @@ impl Compactor {
             };
             processed += usize::from(!matches!(compacted, Ok(false)));
             if let Err(fault) = compacted {
-                failed += 1;
+                failed.insert(tenant.clone());
                 last = Err(fault);
             }
         }
         let skipped = tenants.iter().filter(|t| !self.config.compacts(t)).count();
         self.blocks_by_tenant.choose();
-        self.metrics.run_ended(processed, failed, skipped, self.clock.now_millis());
+        self.queue_end_of_run(MergeRound { processed, failed, skipped });
         last
     }
 
@@ -395,6 +405,7 @@ impl Compactor {
             // A size limit renews its loss every day, and a full disk has an alert of its own.
             losses: view.snapshot.losses.iter().filter(|loss| !loss.part.is_for_space()).count(),
             suddenly_expired: self.suddenly_expired(tenant, &view.snapshot),
+            divided_summaries: view.snapshot.summaries.iter().filter(|it| it.is_divided()).count(),
             incomplete_summaries: view.snapshot.summaries.iter().filter(is_incomplete).count(),
             holes: view
                 .snapshot

@@ -1,268 +1,236 @@
 //! Writes the summaries of a tenant: each hour soon after its end, and each day from its hours.
+//!
+//! One compactor starts a [`Draft`] for each window of a day that is due. It writes those that are small enough at once. The
+//! others are divided into parts by ranges of services, and every compactor writes some of these.
 
+mod day;
+mod drafts;
 mod due;
 mod hour;
+mod job;
+mod parts;
+mod queue;
+mod ranges;
 mod recent;
+mod whole;
 
-use std::collections::BTreeSet;
+use std::time::Duration;
 
-use flamestore_block::Ulid;
 use flamestore_block::ulid::block_id;
-use flamestore_index::{Index, Snapshot, View};
-use flamestore_model::selector::visible_series;
-use flamestore_model::{Fault, Hole, HoleCause, Kind, Selector, TenantId, TimeRange};
-use flamestore_summary::{
-    Failure, ListedSummary, Period, SUMMARY_VERSION, ServiceOutcomes, SummaryInfo, SummaryJob, summary_folder,
-};
+use flamestore_block::{Shard, Ulid};
+use flamestore_index::{Index, View};
+use flamestore_model::{Fault, TimeRange};
+use flamestore_summary::{Draft, ListedSummary, Period};
 
 use crate::run::Compactor;
 pub(crate) use due::Ages;
 use due::Day;
+pub(crate) use queue::{MergeRound, SummaryQueue};
 
-/// The starts of the windows to write. The day follows its hours.
-struct Due {
-    hours: Vec<i64>,
-    day: Option<i64>,
+/// A day needs a step for its hours and one for itself. Each is repeated if the index has changed before its start.
+const MAX_STEPS: usize = 6;
+
+/// The hours on which a run works. A day follows in both cases, once its hours are current.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Scope {
+    /// Those that have a draft. Otherwise compactors that help each other would start again for each late profile.
+    Started,
+    Due,
 }
 
-/// A change of the summaries of one day.
-#[derive(Default)]
-struct Update {
-    written: Vec<SummaryInfo>,
-    dropped: Vec<SummaryInfo>,
-    holes: Vec<Hole>,
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Progress {
+    Done,
+    /// Other compactors have the remaining work.
+    Waiting,
+    OutOfTime,
 }
 
-/// The entry of a new summary, whose id is not used again.
-fn new_info(base: &Snapshot, period: Period, from_nanos: i64, now_nanos: i64) -> SummaryInfo {
-    let numbers = [period.nanos().to_le_bytes(), base.seq.to_le_bytes(), now_nanos.to_le_bytes()];
-    let mut info = SummaryInfo {
-        version: SUMMARY_VERSION,
-        ulid: block_id((from_nanos / 1_000_000) as u64, &[b"summary", base.tenant.as_bytes(), numbers.as_flattened()]),
-        period,
-        is_empty: false,
-        has_addresses: false,
-        is_detailed: false,
-        deletions: Vec::new(),
-        changed: BTreeSet::new(),
-        is_outdated: false,
-        failure: None,
-        is_evicted: None,
-        backfilled: BTreeSet::new(),
-        expired_ms: None,
-        generation: None,
-    };
-    info.deletions = base.deletions.iter().filter(|deletion| deletion.awaits(&info)).map(|it| it.id).collect();
-    info
+/// A window that needs a new summary.
+struct Wanted {
+    period: Period,
+    window: TimeRange,
+    /// The services whose sections cannot be read.
+    damaged: Option<Shard>,
 }
 
-impl Compactor {
-    /// Writes the summaries that are due, the newest first, for at most half of the compaction interval.
-    pub(crate) async fn summarise(&self, index: &Index, mut view: View) -> Result<(), Fault> {
-        let ages = self.ages(index.tenant(), &view.snapshot);
-        let started = self.clock.monotonic_nanos();
-        let mut last = Ok(());
-        if self.days(&view.snapshot, ages).is_empty() {
-            return Ok(());
+impl Wanted {
+    fn new(period: Period, from_nanos: i64) -> Self {
+        Wanted { period, window: period.around(from_nanos), damaged: None }
+    }
+}
+
+/// The work of this compactor on the summaries of one tenant.
+struct Run<'a> {
+    compactor: &'a Compactor,
+    index: &'a Index,
+    /// Its snapshot is the newest that the run has seen.
+    view: View,
+    ages: Ages,
+    /// The monotonic times of the start, and of the last time that the run has read the index.
+    started: u64,
+    refreshed: Option<u64>,
+    /// It starts no further job after this time.
+    max_time: Duration,
+    /// Number of summaries and parts that it has computed.
+    jobs: usize,
+}
+
+impl<'a> Run<'a> {
+    fn new(compactor: &'a Compactor, index: &'a Index, view: View, max_time: Duration) -> Self {
+        let ages = compactor.ages(index.tenant(), &view.snapshot);
+        Run {
+            compactor,
+            index,
+            view,
+            ages,
+            started: compactor.clock.monotonic_nanos(),
+            refreshed: None,
+            max_time,
+            jobs: 0,
         }
-        if view.unlisted > 0 {
-            view.snapshot = Box::pin(self.list(index, &view)).await?;
+    }
+
+    fn has_time(&self) -> bool {
+        self.jobs == 0 || self.compactor.clock.since(self.started) <= self.max_time
+    }
+
+    /// Lists the newest flushes, and ends the drafts that are of no use.
+    async fn prepare(&mut self) -> Result<(), Fault> {
+        if self.view.unlisted > 0 {
+            self.view.snapshot = Box::pin(self.compactor.list(self.index, &self.view)).await?;
         }
-        let has_time = || self.clock.since(started) <= self.config.compaction_interval / 2;
-        for (from_nanos, day) in self.days(&view.snapshot, ages).into_iter().rev().take_while(|_| has_time()) {
-            last = Box::pin(self.summarise_day(index, &view, from_nanos, day, ages, &has_time)).await.and(last);
+        Box::pin(self.drop_useless_drafts()).await
+    }
+
+    /// Writes the hours and days that are due, the newest first.
+    async fn summarise(&mut self, scope: Scope) -> Result<Progress, Fault> {
+        self.prepare().await?;
+        let planned_seq = self.view.snapshot.seq;
+        let mut progress = Progress::Done;
+        let mut failed = None;
+        for (from_nanos, day) in self.compactor.days(&self.view.snapshot, self.ages).into_iter().rev() {
+            let window = Period::Day.around(from_nanos);
+            let wanted = self.wanted(window, &day, scope).await;
+            if wanted.is_empty() && self.divided_drafts(window).is_empty() {
+                continue;
+            }
+            if !self.has_time() {
+                progress = Progress::OutOfTime;
+                break;
+            }
+            let wanted =
+                if self.view.snapshot.seq == planned_seq { wanted } else { self.wanted_now(window, scope).await };
+            match Box::pin(self.summarise_day(window, wanted, scope)).await {
+                Ok(of_day) => progress = progress.max(of_day),
+                Err(fault) => failed = Some(fault),
+            }
         }
-        last.inspect_err(|fault| {
-            tracing::warn!(
-                target: "compactor", tenant = %index.tenant(), %fault,
-                "compactor: a summary cannot be written; queries read the samples, and the next run will retry it"
-            );
-        })
+        failed.map_or(Ok(progress), Err)
     }
 
     async fn summarise_day(
-        &self,
-        index: &Index,
-        view: &View,
-        from_nanos: i64,
-        day: Day,
-        ages: Ages,
-        has_time: &(dyn Fn() -> bool + Sync),
-    ) -> Result<(), Fault> {
-        let tenant = index.tenant();
-        let now_ms = self.clock.now_millis();
-        let mut due = Vec::new();
-        for (hour, summary) in day.hours.iter().filter(|(hour, _)| self.settled_ms(Period::Hour, **hour) <= now_ms) {
-            let is_current = match summary.as_ref().filter(|summary| ages.is_current(summary)) {
-                Some(summary) if summary.is_evicted() => true,
-                Some(summary) => self.parts.reads.has_outdated_names(tenant, &summary.info).await.is_ok_and(|it| !it),
-                None => false,
-            };
-            due.extend((!is_current).then_some(*hour));
-        }
-        let wants_day = (day.needs_summary() || !due.is_empty() || day.needs_details())
-            && self.settled_ms(Period::Day, from_nanos) <= now_ms
-            && !ages.is_expired(Period::Day.around(from_nanos));
-        if due.is_empty() && !wants_day {
-            return Ok(());
-        }
-        let job = block_id((from_nanos / 1_000_000) as u64, &[b"summaries"]);
-        let leases = Box::pin(self.leases.tenant_leases(tenant)).await;
-        if !leases.is_free(job) {
-            return Ok(());
-        }
-        let Some(lease) = Box::pin(self.leases.lease(tenant, job, vec![job], &leases)).await else { return Ok(()) };
-        let work =
-            self.update_day(index, view, day, Due { hours: due, day: wants_day.then_some(from_nanos) }, ages, has_time);
-        let ended = self.leases.hold_during(&lease, Box::pin(work)).await;
-        self.leases.release(&lease).await;
-        ended
-    }
-
-    async fn update_day(
-        &self,
-        index: &Index,
-        view: &View,
-        mut day: Day,
-        due: Due,
-        ages: Ages,
-        has_time: &(dyn Fn() -> bool + Sync),
-    ) -> Result<(), Fault> {
-        let tenant = index.tenant();
-        let base = &view.snapshot;
-        let mut update = Update::default();
-        let mut last = Ok(());
-        for hour in due.hours.iter().rev().take_while(|_| has_time()) {
-            let earlier = day.hours.get(hour).cloned().flatten();
-            match Box::pin(self.summarise_hour(tenant, base, *hour, earlier, ages)).await {
-                Ok((info, holes)) => {
-                    update.written.push(info.clone());
-                    update.holes.extend(holes);
-                    let evicted_until_nanos = (info.is_evicted == Some(true)).then(|| info.window().to_nanos);
-                    day.hours.insert(*hour, Some(ListedSummary { info, hidden: Vec::new(), evicted_until_nanos }));
-                }
-                Err(fault) => last = Err(fault),
+        &mut self,
+        day: TimeRange,
+        mut wanted: Vec<Wanted>,
+        mut scope: Scope,
+    ) -> Result<Progress, Fault> {
+        for _ in 0..MAX_STEPS {
+            let started = Box::pin(self.start_in_day(day, &wanted)).await;
+            if matches!(started, Ok(None)) {
+                wanted = self.wanted_now(day, scope).await;
+                continue;
+            }
+            let of_parts = Box::pin(self.write_drafts(self.divided_drafts(day))).await;
+            let progress = started?.unwrap_or(Progress::Done).max(of_parts?);
+            if progress != Progress::Done {
+                return Ok(progress);
+            }
+            scope = Scope::Started;
+            wanted = self.wanted_now(day, scope).await;
+            if wanted.is_empty() && self.divided_drafts(day).is_empty() {
+                return Ok(Progress::Done);
             }
         }
-        if let Some(from_nanos) = due.day.filter(|_| update.written.len() == due.hours.len()) {
-            last = Box::pin(self.join_hours(tenant, base, from_nanos, day, ages, &mut update)).await;
-        }
-        Box::pin(self.commit_summaries(index, view, update)).await.and(last)
+        Ok(Progress::Waiting)
     }
 
-    /// Writes the summary of a day. If hours are damaged, it writes these again instead, and fails.
-    async fn join_hours(
-        &self,
-        tenant: &TenantId,
-        base: &Snapshot,
-        from_nanos: i64,
-        day: Day,
-        ages: Ages,
-        update: &mut Update,
-    ) -> Result<(), Fault> {
-        let hours: Vec<ListedSummary> = day.hours.into_values().flatten().collect();
-        let mut info = new_info(base, Period::Day, from_nanos, self.clock.now_nanos());
-        info.is_evicted = Some(hours.iter().any(ListedSummary::is_evicted));
-        info.is_outdated = hours.iter().any(|hour| hour.info.is_outdated);
-        hours.iter().flat_map(|hour| &hour.info.changed).for_each(|service| info.mark_changed(service));
-        let now_ms = self.clock.now_millis();
-        info.failure = (!info.is_unchanged()).then_some(Failure { since_ms: now_ms, tried_ms: Some(now_ms) });
-        info.is_detailed = info.is_evicted == Some(false);
-        let mut job =
-            SummaryJob { visible: self.visible_series(tenant), ..SummaryJob::of_summaries(info, hours.clone()) };
-        if job.info.is_detailed {
-            (job.blocks_of_day, _) = Box::pin(self.open_blocks(tenant, base, job.info.inputs())).await?;
+    /// Runs [`Self::start`] with the lease of a day, which version 0.7 takes too. Repairs the hours that it finds damaged.
+    async fn start_in_day(&mut self, day: TimeRange, wanted: &[Wanted]) -> Result<Option<Progress>, Fault> {
+        let started = Box::pin(self.start(lease_of_day(day), wanted)).await;
+        if started.as_ref().is_err_and(Fault::is_data_loss) && wanted.iter().any(|it| it.period == Period::Day) {
+            Box::pin(self.repair_hours(day, &Shard::default())).await?;
         }
-        let fault = match self.write_summary(tenant, job, |_| Vec::new()).await {
-            Ok((info, _)) => {
-                update.written.push(info);
-                return Ok(());
-            }
-            Err(fault) if fault.is_data_loss() => fault,
-            Err(fault) => return Err(fault),
+        started
+    }
+
+    /// Returns the drafts of a day and its hours that consist of parts.
+    fn divided_drafts(&self, day: TimeRange) -> Vec<Draft> {
+        let snapshot = &self.view.snapshot;
+        let is_wanted = |draft: &&Draft| {
+            let summary = &draft.summary;
+            summary.is_divided()
+                && summary.period != Period::FiveMinutes
+                && day.covers(summary.window())
+                && snapshot.open_draft(draft.id()).is_some()
         };
-        update.dropped.extend(day.summary.map(|summary| summary.info));
-        for hour in hours {
-            let copy = SummaryJob::of_summaries(hour.info.clone(), vec![hour.clone()]);
-            if Box::pin(self.parts.reads.summarise(tenant, copy)).await.is_err_and(|fault| fault.is_data_loss()) {
-                let from_nanos = hour.info.window().from_nanos;
-                let (info, holes) = Box::pin(self.summarise_hour(tenant, base, from_nanos, Some(hour), ages)).await?;
-                update.written.push(info);
-                update.holes.extend(holes);
-            }
-        }
-        Err(fault)
+        snapshot.summary_drafts.iter().filter(is_wanted).cloned().collect()
     }
 
-    fn visible_series(&self, tenant: &TenantId) -> Selector {
-        visible_series(self.admin.parts.overrides.of(tenant).include_stripped_profiles)
+    async fn wanted_now(&self, window: TimeRange, scope: Scope) -> Vec<Wanted> {
+        match self.compactor.days_in(&self.view.snapshot, self.ages, window).remove(&window.from_nanos) {
+            Some(day) => self.wanted(window, &day, scope).await,
+            None => Vec::new(),
+        }
     }
 
-    async fn write_summary(
-        &self,
-        tenant: &TenantId,
-        job: SummaryJob,
-        holes: impl FnOnce(&ServiceOutcomes) -> Vec<Hole>,
-    ) -> Result<(SummaryInfo, ServiceOutcomes), Fault> {
-        let started = self.clock.monotonic_nanos();
-        let (written, outcome) = Box::pin(self.parts.reads.summarise(tenant, job)).await?;
-        let info = written.upload(&self.bucket, tenant, holes(&outcome)).await?;
-        if !info.is_empty {
-            let summary = summary_folder(tenant, info.period, info.ulid);
-            let took = self.clock.since(started);
-            tracing::info!(target: "compactor", summary, seconds = took.as_secs_f64(), "compactor: summary written");
+    /// Returns the hours of a day that need a draft, the newest first, and then the day itself if it needs one.
+    async fn wanted(&self, window: TimeRange, day: &Day, scope: Scope) -> Vec<Wanted> {
+        let snapshot = &self.view.snapshot;
+        let in_parts = self.divided_drafts(window);
+        let is_in_parts = |window| in_parts.iter().any(|draft| draft.summary.window() == window);
+        // A new hour would discard the work on the day. The changes are marked in both, and follow afterwards.
+        if is_in_parts(window) {
+            return Vec::new();
         }
-        Ok((info, outcome))
+        let now_ms = self.compactor.clock.now_millis();
+        let is_settled = |period, from_nanos| self.compactor.settled_ms(period, from_nanos) <= now_ms;
+        let mut wanted = Vec::new();
+        let mut awaits_hours = !in_parts.is_empty();
+        for (from_nanos, summary) in day.hours.iter().rev() {
+            let hour = Wanted::new(Period::Hour, *from_nanos);
+            if !is_settled(Period::Hour, *from_nanos) || is_in_parts(hour.window) {
+                continue;
+            }
+            let is_started = snapshot.draft_of(hour.window).is_some();
+            if !is_started && self.is_current(summary.as_ref(), scope).await {
+                continue;
+            }
+            if is_started || scope == Scope::Due {
+                wanted.push(hour);
+            } else {
+                awaits_hours = true;
+            }
+        }
+        let is_needed = !wanted.is_empty() || day.needs_summary(self.ages) || snapshot.draft_of(window).is_some();
+        if is_needed && !awaits_hours && is_settled(Period::Day, window.from_nanos) && !self.ages.is_expired(window) {
+            wanted.push(Wanted::new(Period::Day, window.from_nanos));
+        }
+        wanted
     }
 
-    /// Changes the summaries of a day, unless they or their blocks have changed in the meantime. Deletes the unused objects.
-    async fn commit_summaries(&self, index: &Index, view: &View, update: Update) -> Result<(), Fault> {
-        let Update { written, dropped, holes } = update;
-        let Some(any) = written.iter().chain(&dropped).next() else { return Ok(()) };
-        let mut replaced = Vec::new();
-        let day = Period::Day.around(any.window().from_nanos);
-        let edit = |snapshot: &mut Snapshot| {
-            replaced.clear();
-            if written.iter().any(|info| snapshot.all_summaries().any(|listed| listed.ulid == info.ulid)) {
-                return Ok(());
-            }
-            let of_day = |snapshot: &Snapshot| {
-                Vec::from_iter(snapshot.summaries.iter().filter(|it| it.window().overlaps(day)).cloned())
-            };
-            let has_same_blocks =
-                |info: &SummaryInfo| blocks_in(snapshot, info.inputs()) == blocks_in(&view.snapshot, info.inputs());
-            let is_of_day = any.period != Period::FiveMinutes;
-            if (is_of_day && of_day(snapshot) != of_day(&view.snapshot)) || !written.iter().all(has_same_blocks) {
-                return Err(Fault::new(
-                    Kind::Conflict,
-                    "the blocks or summaries of a day have changed in the meantime",
-                ));
-            }
-            replaced.extend(written.iter().filter_map(|info| snapshot.enter_summary(info.clone())));
-            replaced.extend(snapshot.summaries.extract_if(.., |info| dropped.iter().any(|it| it.ulid == info.ulid)));
-            holes.iter().for_each(|hole| snapshot.add_hole(hole.clone()));
-            Ok(())
-        };
-        let (unused, ended) = match self.admin.edit(index, view, edit).await {
-            Ok(_) => {
-                self.report_holes(index.tenant(), &holes);
-                // An empty summary has no objects, so only the damaged one can show the hole to a rebuilt index.
-                let is_lost = |hour| holes.iter().any(|hole| hole.cause == HoleCause::Lost && hole.range == hour);
-                let is_empty = |hour| written.iter().any(|info| info.window() == hour && info.is_empty);
-                replaced.retain(|info| !(is_lost(info.window()) && is_empty(info.window())));
-                (replaced, Ok(()))
-            }
-            Err(fault) if fault.kind == Kind::Conflict => (written, Ok(())),
-            // The edit may have been written.
-            Err(fault) => (Vec::new(), Err(fault)),
-        };
-        for info in unused.iter().filter(|info| !info.is_empty) {
-            self.delete_folder(&summary_folder(index.tenant(), info.period, info.ulid), || {}).await?;
+    /// Returns whether the summary of an hour needs no work.
+    async fn is_current(&self, hour: Option<&ListedSummary>, scope: Scope) -> bool {
+        let Some(hour) = hour.filter(|hour| self.ages.is_current(hour)) else { return false };
+        if hour.is_evicted() || !hour.info.has_addresses || scope == Scope::Started {
+            return true;
         }
-        ended
+        let summaries = self.compactor.parts.reads.summaries(self.index.tenant());
+        let now_nanos = self.compactor.clock.now_nanos();
+        summaries.has_outdated_names(&hour.info, &Shard::default(), now_nanos).await.is_ok_and(|it| !it)
     }
 }
 
-fn blocks_in(snapshot: &Snapshot, range: TimeRange) -> Vec<Ulid> {
-    snapshot.blocks.iter().filter(|block| block.range().overlaps(range)).map(|block| block.ulid).collect()
+fn lease_of_day(day: TimeRange) -> Ulid {
+    block_id((day.from_nanos / 1_000_000) as u64, &[b"summaries"])
 }

@@ -1,5 +1,7 @@
 //! Deletes summaries that have expired or were replaced, and repairs their list in the index.
 
+mod parts;
+
 use std::collections::BTreeSet;
 
 use flamestore_block::Ulid;
@@ -7,21 +9,52 @@ use flamestore_block::meta::META_FILE;
 use flamestore_contract::DeletedPart;
 use flamestore_index::{Deletion, Index, Snapshot, View};
 use flamestore_model::{Fault, Hole, HoleCause, TenantId, TimeRange};
-use flamestore_summary::{ListedSummary, Period, SummaryInfo, SummaryMeta, summary_folder};
+use flamestore_summary::{Draft, ListedSummary, Period, SummaryInfo, SummaryMeta, summary_folder};
+use futures::{StreamExt, TryStreamExt};
 
 use crate::run::Compactor;
 use crate::summaries::Ages;
+pub(crate) use parts::CheckedDrafts;
 
-/// The differences between the summaries of the index and those of the bucket.
+const PARALLEL_FOLDERS: usize = 16;
+/// Number of folders that are deleted after one read of the index.
+const BATCH_FOLDERS: usize = 256;
+
+/// The folder of a summary, or that with the parts of a draft.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Folder {
+    period: Period,
+    ulid: Ulid,
+}
+
+impl Folder {
+    fn of(info: &SummaryInfo) -> Self {
+        Folder { period: info.period, ulid: info.ulid }
+    }
+
+    fn of_summary(self, tenant: &TenantId) -> String {
+        summary_folder(tenant, self.period, self.ulid)
+    }
+}
+
+/// The folders in the bucket.
 #[derive(Default)]
-struct Differences {
-    /// Listed, but not in the bucket.
-    vanished: Vec<ListedSummary>,
-    unlisted: Vec<(Period, Ulid)>,
+struct Folders {
+    summaries: BTreeSet<Folder>,
+    drafts: BTreeSet<Folder>,
+}
+
+/// What becomes of the summaries that the index does not list.
+#[derive(Default)]
+struct Unlisted {
+    adopted: Vec<SummaryMeta>,
+    leftovers: Vec<Folder>,
+    /// The hours whose only copy may have been a damaged summary.
+    damaged: Vec<TimeRange>,
 }
 
 impl Compactor {
-    /// Returns the number of unlisted summaries that are too new to be deleted.
+    /// Returns the number of unlisted summaries that are too new to be deleted, and of others that a deletion waits for.
     pub(crate) async fn sweep_summaries(&self, index: &Index, view: &View) -> Result<usize, Fault> {
         let tenant = index.tenant();
         let listed = &view.snapshot;
@@ -33,34 +66,10 @@ impl Compactor {
             |info: &SummaryInfo| ages.is_expired(info.window()).then(|| info.expired_ms.unwrap_or(now_ms).min(now_ms));
         let is_due = |info: &&SummaryInfo| expired_ms(info).is_some_and(|ms| ms.saturating_add(delay_ms) <= now_ms);
         let expired: Vec<&SummaryInfo> = listed.summaries.iter().filter(is_due).collect();
-        let Differences { vanished, unlisted } = self.differences(tenant, listed).await?;
-        let mut adopted = Vec::<SummaryMeta>::new();
-        let mut leftovers = Vec::new();
-        let mut damaged = Vec::new();
-        for (period, ulid) in unlisted {
-            let is_needed =
-                period == Period::Hour && adopted.iter().all(|it| it.summary.window() != period.window_of(ulid));
-            let folder = summary_folder(tenant, period, ulid);
-            // An upload writes the `meta.json` last, and a deletion removes it first.
-            let is_whole = async || Ok::<_, Fault>(self.bucket.head(&format!("{folder}/{META_FILE}")).await?.is_some());
-            if !is_needed || !is_whole().await? {
-                leftovers.push(folder);
-                continue;
-            }
-            match Box::pin(self.only_copy(tenant, listed, &vanished, ages, ulid)).await {
-                Ok(Some(meta)) => adopted.push(meta),
-                Ok(None) => leftovers.push(folder),
-                Err(fault) if fault.is_data_loss() => {
-                    // The summary may have been the only copy, unless it is just being deleted.
-                    let hour = period.window_of(ulid);
-                    let is_loss = is_whole().await? && ages.keeps_history() && !ages.is_expired(hour);
-                    damaged.extend(is_loss.then_some(hour));
-                    // It shows the hole to a rebuilt index.
-                    leftovers.extend((!is_loss).then_some(folder));
-                }
-                Err(fault) => return Err(fault),
-            }
-        }
+        let folders = self.summary_folders(tenant).await?;
+        let vanished = self.vanished(tenant, listed, &folders.summaries).await?;
+        let Unlisted { adopted, leftovers, mut damaged } =
+            Box::pin(self.examine_unlisted(tenant, listed, &folders.summaries, &vanished, ages)).await?;
         damaged.retain(|hour| listed.lost_summary(*hour).is_none());
         let is_deleted = |info: &&SummaryInfo| listed.deletions.iter().any(|deletion| deletion.awaits(info));
         let is_useless =
@@ -97,46 +106,130 @@ impl Compactor {
         let has_new_marks = listed.summaries.iter().any(|info| info.expired_ms != expired_ms(info));
         let has_old_holes = listed.holes.iter().any(|hole| ages.is_expired(hole.range));
         let is_same = expired.is_empty() && vanished.is_empty() && adopted.is_empty() && damaged.is_empty();
+        let mut edited = None;
         if has_new_marks || has_old_holes || !is_same || !useless.is_empty() {
-            self.admin.edit(index, view, edit).await?;
+            edited = Some(self.admin.edit(index, view, edit).await?);
         }
         self.report_holes(tenant, &holes);
         self.report_recovered(tenant, adopted.len());
         if has_new_marks {
             self.report_sudden_expiry(tenant, listed, ages);
         }
-        for info in expired.into_iter().filter(|info| !info.is_empty) {
-            self.delete_folder(&summary_folder(tenant, info.period, info.ulid), || {}).await?;
-        }
+        let with_objects = expired.into_iter().filter(|info| !info.is_empty);
+        let expired_folders = Vec::from_iter(with_objects.map(|info| Folder::of(info).of_summary(tenant)));
+        self.delete_folders(expired_folders).await?;
         let mut kept = 0;
-        for folder in &leftovers {
-            match self.last_written_in(folder).await? {
-                // In a local directory, an upload creates the folder before its first object.
-                None => self.bucket.remove_folder(folder).await,
-                Some(ms) if self.is_abandoned(index, folder, ms).await? => self.delete_folder(folder, || {}).await?,
-                Some(_) => kept += 1,
-            }
+        for batch in leftovers.chunks(BATCH_FOLDERS) {
+            kept += Box::pin(self.sweep_leftovers(index, batch)).await?;
         }
-        // An adopted summary may have replaced one that is now a leftover. A deletion must also wait for the useless ones.
-        Ok(kept + adopted.len() + useless.into_iter().filter(is_deleted).count())
+        let snapshot = edited.as_ref().unwrap_or(listed);
+        kept += Box::pin(self.sweep_parts(index, snapshot, folders.drafts, &folders.summaries)).await?;
+        // An adopted summary may have replaced one that is now a leftover. A deletion must also wait for the useless ones, and
+        // for the drafts that are older than it.
+        let drafts = listed.summary_drafts.iter().map(|draft| &draft.summary);
+        Ok(kept + adopted.len() + useless.into_iter().chain(drafts).filter(is_deleted).count())
     }
 
-    async fn differences(&self, tenant: &TenantId, index: &Snapshot) -> Result<Differences, Fault> {
-        let mut found = Differences::default();
+    async fn summary_folders(&self, tenant: &TenantId) -> Result<Folders, Fault> {
+        let mut found = Folders::default();
         for period in Period::ALL {
             let names = self.bucket.list_dirs(&format!("{tenant}/{}", period.folder())).await?;
-            let mut folders: BTreeSet<Ulid> = names.iter().filter_map(|name| Ulid::parse(name)).collect();
-            let listed =
-                index.summaries_in(TimeRange::ALL).into_iter().chain(index.recent_summaries_in(TimeRange::ALL));
-            for summary in listed.filter(|it| it.info.period == period) {
-                // A listing may be outdated.
-                let is_unseen = !folders.remove(&summary.info.ulid) && !summary.info.is_empty;
-                let meta_key = || format!("{}/{META_FILE}", summary_folder(tenant, period, summary.info.ulid));
-                if is_unseen && self.bucket.head(&meta_key()).await?.is_none() {
-                    found.vanished.push(summary);
-                }
+            let ids = names.iter().filter_map(|name| Ulid::parse(name));
+            found.summaries.extend(ids.map(|ulid| Folder { period, ulid }));
+            if names.iter().any(|name| format!("{}/{name}", period.folder()) == period.parts_folder()) {
+                let ids = self.folders_in(&format!("{tenant}/{}", period.parts_folder())).await?;
+                found.drafts.extend(ids.into_iter().map(|ulid| Folder { period, ulid }));
             }
-            found.unlisted.extend(folders.into_iter().map(|ulid| (period, ulid)));
+        }
+        Ok(found)
+    }
+
+    pub(crate) async fn folders_in(&self, parent: &str) -> Result<BTreeSet<Ulid>, Fault> {
+        Ok(self.bucket.list_dirs(parent).await?.iter().filter_map(|name| Ulid::parse(name)).collect())
+    }
+
+    pub(crate) async fn delete_folders(&self, folders: Vec<String>) -> Result<(), Fault> {
+        let deletions = Vec::from_iter(folders.iter().map(|folder| self.delete_folder(folder, || {})));
+        futures::stream::iter(deletions).buffer_unordered(PARALLEL_FOLDERS).try_collect().await
+    }
+
+    /// An upload writes the `meta.json` last, and a deletion removes it first.
+    async fn is_whole(&self, tenant: &TenantId, summary: Folder) -> Result<bool, Fault> {
+        Ok(self.bucket.head(&format!("{}/{META_FILE}", summary.of_summary(tenant))).await?.is_some())
+    }
+
+    /// Returns the summaries that are listed, but not in the bucket.
+    async fn vanished(
+        &self,
+        tenant: &TenantId,
+        index: &Snapshot,
+        found: &BTreeSet<Folder>,
+    ) -> Result<Vec<ListedSummary>, Fault> {
+        let mut unseen = [index.summaries_in(TimeRange::ALL), index.recent_summaries_in(TimeRange::ALL)].concat();
+        unseen.retain(|summary| !summary.info.is_empty && !found.contains(&Folder::of(&summary.info)));
+        // A listing may be outdated.
+        let checks = Vec::from_iter(unseen.iter().map(|summary| self.is_whole(tenant, Folder::of(&summary.info))));
+        let are_whole: Vec<bool> = futures::stream::iter(checks).buffered(PARALLEL_FOLDERS).try_collect().await?;
+        Ok(unseen.into_iter().zip(are_whole).filter(|(_, is_whole)| !is_whole).map(|(summary, _)| summary).collect())
+    }
+
+    async fn examine_unlisted(
+        &self,
+        tenant: &TenantId,
+        index: &Snapshot,
+        found: &BTreeSet<Folder>,
+        vanished: &[ListedSummary],
+        ages: Ages,
+    ) -> Result<Unlisted, Fault> {
+        let listed = BTreeSet::from_iter(index.all_summaries().map(Folder::of));
+        let unlisted = Vec::from_iter(found.difference(&listed).copied());
+        let windows = unlisted.chunk_by(|a, b| a.period == b.period && a.ulid.unix_ms() == b.ulid.unix_ms());
+        let checks =
+            Vec::from_iter(windows.map(|same| Box::pin(self.examine_window(tenant, index, same, vanished, ages))));
+        let mut checks = futures::stream::iter(checks).buffered(PARALLEL_FOLDERS);
+        let mut all = Unlisted::default();
+        while let Some(Unlisted { adopted, leftovers, damaged }) = checks.try_next().await? {
+            all.adopted.extend(adopted);
+            all.leftovers.extend(leftovers);
+            all.damaged.extend(damaged);
+        }
+        Ok(all)
+    }
+
+    /// Examines the unlisted summaries of one window. At most one of them is adopted.
+    async fn examine_window(
+        &self,
+        tenant: &TenantId,
+        index: &Snapshot,
+        folders: &[Folder],
+        vanished: &[ListedSummary],
+        ages: Ages,
+    ) -> Result<Unlisted, Fault> {
+        let mut found = Unlisted::default();
+        for &folder in folders {
+            let hour = Period::Hour.window_of(folder.ulid);
+            let present =
+                index.summary_of_hour(hour).filter(|it| vanished.iter().all(|gone| gone.info.ulid != it.ulid));
+            // Two compactors have committed the same draft, and the other one was first.
+            let is_duplicate = present.is_some_and(|it| Draft::id_of(it.ulid) == Draft::id_of(folder.ulid));
+            let is_needed = folder.period == Period::Hour && found.adopted.is_empty() && !is_duplicate;
+            if !is_needed || !self.is_whole(tenant, folder).await? {
+                found.leftovers.push(folder);
+                continue;
+            }
+            match Box::pin(self.only_copy(tenant, index, vanished, ages, folder.ulid)).await {
+                Ok(Some(meta)) => found.adopted.push(meta),
+                Ok(None) => found.leftovers.push(folder),
+                Err(fault) if fault.is_data_loss() => {
+                    // The summary may have been the only copy, unless it is just being deleted.
+                    let is_loss =
+                        self.is_whole(tenant, folder).await? && ages.keeps_history() && !ages.is_expired(hour);
+                    found.damaged.extend(is_loss.then_some(hour));
+                    // It shows the hole to a rebuilt index.
+                    found.leftovers.extend((!is_loss).then_some(folder));
+                }
+                Err(fault) => return Err(fault),
+            }
         }
         Ok(found)
     }
@@ -161,7 +254,7 @@ impl Compactor {
         }
         let mut meta = SummaryMeta::read(&self.bucket, &summary_folder(tenant, Period::Hour, ulid)).await?;
         let info = &mut meta.summary;
-        let sections = self.admin.open_summary(tenant, info).await?.sections().await?;
+        let sections = Box::pin(self.admin.summary_sections(tenant, info)).await?;
         let services: BTreeSet<String> = sections.iter().map(|section| section.service.to_string()).collect();
         let present = listed.as_ref().filter(|_| was_lost && !has_vanished).map(|summary| &summary.info);
         if let Some(present) = present
@@ -205,8 +298,7 @@ impl Compactor {
         found: &BTreeSet<String>,
         generation: Option<u32>,
     ) -> Result<bool, Fault> {
-        let read = async { self.admin.open_summary(tenant, present).await?.sections().await };
-        let kept = match read.await {
+        let kept = match Box::pin(self.admin.summary_sections(tenant, present)).await {
             Ok(sections) => sections.iter().map(|section| section.service.to_string()).collect(),
             // An empty summary has no objects.
             Err(fault) if fault.is_data_loss() => BTreeSet::new(),
@@ -220,14 +312,37 @@ impl Compactor {
         Ok(found.is_superset(&kept) && index.lost_summary(present.window()).is_some_and(has_lost))
     }
 
-    /// Returns whether no compactor may still list a summary.
-    async fn is_abandoned(&self, index: &Index, folder: &str, written_ms: i64) -> Result<bool, Fault> {
-        let delay = self.upload_delay(index.tenant()).await.as_millis() as i64;
-        if written_ms.saturating_add(delay) >= self.admin.deletion_clock.now_millis() {
-            return Ok(false);
+    /// Deletes the summaries that no compactor may still list. Returns the number of the others.
+    async fn sweep_leftovers(&self, index: &Index, leftovers: &[Folder]) -> Result<usize, Fault> {
+        let tenant = index.tenant();
+        let paths = Vec::from_iter(leftovers.iter().map(|folder| folder.of_summary(tenant)));
+        let reads = Vec::from_iter(paths.iter().map(|path| self.last_written_in(path)));
+        let written: Vec<Option<i64>> = futures::stream::iter(reads).buffered(PARALLEL_FOLDERS).try_collect().await?;
+        let abandoned_ms = self.abandoned_before_ms(tenant).await;
+        let latest = index.latest().await?.snapshot;
+        let is_unused = |id: Ulid| {
+            latest.as_ref().is_ok_and(|latest| {
+                latest.all_summaries().all(|info| info.ulid != id) && latest.open_draft(Draft::id_of(id)).is_none()
+            })
+        };
+        let mut abandoned = Vec::new();
+        let mut kept = 0;
+        for ((folder, path), written_ms) in leftovers.iter().zip(paths).zip(written) {
+            match written_ms {
+                // In a local directory, an upload creates the folder before its first object.
+                None => self.bucket.remove_folder(&path).await,
+                Some(ms) if ms < abandoned_ms && is_unused(folder.ulid) => abandoned.push(path),
+                Some(_) => kept += 1,
+            }
         }
-        let is_it = |info: &SummaryInfo| summary_folder(index.tenant(), info.period, info.ulid) == folder;
-        Ok(index.latest().await?.snapshot.is_ok_and(|latest| !latest.all_summaries().any(is_it)))
+        self.delete_folders(abandoned).await?;
+        Ok(kept)
+    }
+
+    /// Returns the time before which an upload has ended if nobody may still commit it.
+    async fn abandoned_before_ms(&self, tenant: &TenantId) -> i64 {
+        let delay_ms = self.upload_delay(tenant).await.as_millis() as i64;
+        self.admin.deletion_clock.now_millis().saturating_sub(delay_ms)
     }
 
     /// Summaries expire hour by hour, so a new mark on one that is a day overdue suggests a changed setting.

@@ -5,14 +5,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use flamestore_block::{Block, BlockCache, Meta, Ulid};
+use flamestore_block::{Block, BlockCache, Meta, Shard, Ulid};
 use flamestore_clock::{Clock, Rng};
 use flamestore_compaction::RetentionRules;
 use flamestore_index::{Index, LocalStore, Snapshot, View};
 use flamestore_limits::{Limits, Overrides};
 use flamestore_model::{Fault, TenantId, TimeRange};
 use flamestore_objstore::Bucket;
-use flamestore_summary::{SummaryInfo, SummaryReader};
+use flamestore_summary::{Section, SummaryInfo, SummaryReader, join_sections};
 use futures::{StreamExt, TryStreamExt};
 use parking_lot::Mutex;
 
@@ -198,8 +198,11 @@ impl Admin {
             .await
     }
 
-    pub async fn open_summary(&self, tenant: &TenantId, info: &SummaryInfo) -> Result<SummaryReader, Fault> {
-        SummaryReader::open(self.parts.bucket.clone(), tenant, info, self.cache.clone()).await
+    /// Returns the sections of all services and types.
+    pub async fn summary_sections(&self, tenant: &TenantId, info: &SummaryInfo) -> Result<Arc<[Section]>, Fault> {
+        let readers =
+            SummaryReader::open_range(&self.parts.bucket, tenant, info, &Shard::default(), &self.cache).await?;
+        join_sections(Vec::from_iter(readers.iter().map(SummaryReader::sections))).await
     }
 
     /// Replaces brief entries by the `meta.json` of their blocks. An entry stays brief if that is damaged or missing.

@@ -49,7 +49,7 @@ impl Admin {
         selector: &Selector,
         range: TimeRange,
     ) -> Result<(DeletedPart, BTreeSet<String>), Fault> {
-        let sections = match async { self.open_summary(tenant, info).await?.sections().await }.await {
+        let sections = match Box::pin(self.summary_sections(tenant, info)).await {
             // A damaged summary is deleted as a whole.
             Err(fault) if fault.is_data_loss() => return Ok((DeletedPart::Unknown, BTreeSet::new())),
             sections => sections?,

@@ -140,9 +140,13 @@ pub type TreeDecoder = Box<dyn FnOnce(&mut dyn FnMut(OrderedTree) -> Result<(), 
 /// Takes the index of a function in each section, and returns its hours. Those of a missing function are 0.
 pub type HourDecoder = Box<dyn FnOnce(&[Option<u64>]) -> Result<Vec<Vec<FunctionHour>>, Fault> + Send>;
 
-/// The sections of one call must have the same scope, and be in their stored order.
+/// The sections of one call must have the same scope, and be in their stored order. A summary can have several
+/// [parts](Section::part), so their rows must be read through [`SummaryFiles::part_of`].
 #[async_trait]
 pub trait SummaryFiles: Send + Sync {
+    /// Returns the part that has a service. It can have other services too. Its reads count for both.
+    fn part_of(&self, service: &str) -> Arc<dyn SummaryFiles>;
+
     /// Returns the sections that may have a profile type, or else all, sorted by type and service.
     async fn sections_of(&self, scope: SectionScope, of_type: Option<&ProfileType>) -> Result<Arc<[Section]>, Fault>;
 

@@ -57,6 +57,8 @@ pub fn is_cpu_time(profile_type: &ProfileType) -> bool {
 /// One profile type of one service, or of one of its groups.
 #[derive(Debug, Clone)]
 pub struct Section {
+    /// The id of the part that has its rows, or else that of its summary.
+    pub part: u128,
     pub scope: SectionScope,
     pub profile_type: Arc<str>,
     pub service: Arc<str>,

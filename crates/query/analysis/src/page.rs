@@ -46,7 +46,7 @@ async fn open_page(session: &Session, page: Page) {
     let Ok(found) = session.reader.summaries(&tenant.id, SummarySearch::within(around)).await else { return };
     // Other tenants have few profiles, and read few blocks.
     if !found.value.is_empty() {
-        futures::join!(open_summaries(&found.value, page.range), open_ends(session, tenant, &page));
+        futures::join!(open_summaries(&found.value, &page), open_ends(session, tenant, &page));
         session.note_opened(&found.value);
     }
 }
@@ -65,7 +65,8 @@ async fn open_ends(session: &Session, tenant: &TenantLimits, page: &Page) {
     futures::join!(Box::pin(read_at(page.range.from_nanos)), Box::pin(read_at(end_nanos - MINUTE_NANOS)));
 }
 
-async fn open_summaries(found: &[FoundSummary], range: TimeRange) {
+async fn open_summaries(found: &[FoundSummary], page: &Page) {
+    let range = page.range;
     let (days, hours): (Vec<_>, Vec<_>) = found.iter().partition(|summary| is_day(summary));
     let mut files = Vec::new();
     for day in days.iter().filter(|day| day.window.overlaps(range)).take(MAX_DAYS) {
@@ -82,7 +83,9 @@ async fn open_summaries(found: &[FoundSummary], range: TimeRange) {
         files.extend(range.covers(hour.window).then_some((hour, SectionScope::Service, FUNCTIONS)));
         files.extend(day_of(hour).is_none().then_some((hour, SectionScope::Service, SummaryFile::Load)));
     }
-    let opened =
-        files.into_iter().filter_map(|(summary, scope, file)| Some(summary.files.as_ref()?.open_ahead(scope, file)));
+    let opened = files.into_iter().filter_map(|(summary, scope, file)| {
+        let part = summary.files.as_ref()?.part_of(&page.service);
+        Some(async move { part.open_ahead(scope, file).await })
+    });
     join_all(Vec::from_iter(opened)).await;
 }

@@ -40,6 +40,7 @@ pub(crate) mod symbols;
 pub(crate) mod texts;
 mod verify;
 
+use std::borrow::Cow;
 use std::ops::{Range, RangeInclusive};
 use std::sync::Arc;
 
@@ -85,7 +86,7 @@ pub struct Block {
     bucket: Bucket,
     tenant: TenantId,
     /// The folder of the tenant in which the block is.
-    folder: &'static str,
+    folder: Cow<'static, str>,
     meta: Arc<Meta>,
     cache: Arc<BlockCache>,
     hidden: Arc<[Hidden]>,
@@ -119,7 +120,7 @@ impl Block {
         Ok(Block {
             bucket,
             tenant,
-            folder: "blocks",
+            folder: "blocks".into(),
             meta,
             cache,
             hidden: Arc::default(),

@@ -89,6 +89,7 @@ impl Snapshot {
         if restored.is_empty() {
             return;
         }
+        self.void_drafts(restored);
         for summary in &mut self.summaries {
             if summary.window().overlaps(restored) && summary.window().from_nanos >= from_nanos {
                 summary.is_evicted = Some(false);
@@ -101,6 +102,7 @@ impl Snapshot {
 
     /// Records that the summaries of a range are the only copy of some profiles.
     pub fn set_evicted(&mut self, range: TimeRange) {
+        self.void_drafts(range);
         for summary in self.summaries.iter_mut().filter(|summary| summary.window().overlaps(range)) {
             summary.is_evicted = Some(true);
             summary.backfilled.clear();

@@ -16,6 +16,7 @@ mod brief;
 pub mod cover;
 mod deletion;
 mod divide;
+mod drafts;
 mod edit;
 mod encoding;
 mod excerpt;

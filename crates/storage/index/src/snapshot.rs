@@ -4,7 +4,7 @@ use std::collections::{HashMap, HashSet};
 
 use flamestore_block::{Meta, Origin, Ulid};
 use flamestore_model::{Fault, Hole, TimeRange};
-use flamestore_summary::SummaryInfo;
+use flamestore_summary::{Draft, SummaryInfo};
 use serde::{Deserialize, Serialize};
 
 use crate::deletion::Deletion;
@@ -49,6 +49,9 @@ pub struct Snapshot<B = Meta> {
     /// Those of five minutes, sorted by time. They are never the only copy of profiles.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub recent_summaries: Vec<SummaryInfo>,
+    /// The summaries that are being written, at most one for each window.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub summary_drafts: Vec<Draft>,
     /// The time of the newest profile that was deleted by retention or for lack of space.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub evicted_until_nanos: Option<i64>,
@@ -79,6 +82,7 @@ impl<B> Snapshot<B> {
             retired: self.retired.clone(),
             summaries: self.summaries.clone(),
             recent_summaries: self.recent_summaries.clone(),
+            summary_drafts: self.summary_drafts.clone(),
             evicted_until_nanos: self.evicted_until_nanos,
             holes: self.holes.clone(),
             losses: self.losses.clone(),
@@ -197,6 +201,7 @@ impl Snapshot {
             retired: Vec::new(),
             summaries: Vec::new(),
             recent_summaries: Vec::new(),
+            summary_drafts: Vec::new(),
             evicted_until_nanos: None,
             holes: Vec::new(),
             losses: Vec::new(),

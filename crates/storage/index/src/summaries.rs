@@ -89,7 +89,8 @@ impl Snapshot {
 
     /// Marks the services of a block that appears or disappears in the summaries of its time.
     pub(crate) fn outdate_summaries(&mut self, block: &Meta) {
-        let all = self.summaries.iter_mut().chain(&mut self.recent_summaries);
+        let drafts = self.summary_drafts.iter_mut().map(|draft| &mut draft.summary);
+        let all = self.summaries.iter_mut().chain(&mut self.recent_summaries).chain(drafts);
         for summary in all.filter(|summary| summary.inputs().overlaps(block.range())) {
             summary.is_outdated |= block.is_brief();
             summary.failure.iter_mut().for_each(|failure| failure.tried_ms = None);

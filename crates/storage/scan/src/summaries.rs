@@ -12,9 +12,7 @@ use flamestore_flamegraph::{ProfileMerge, Tree};
 use flamestore_memory::Scratch;
 use flamestore_model::{Fault, TenantId, TreeQuery};
 use flamestore_stacks::native::UsedTables;
-use flamestore_summary::{
-    BlockScanner, ServiceOutcomes, SummaryHost, SummaryInfo, SummaryJob, SummaryStore, WrittenSummary,
-};
+use flamestore_summary::{BlockScanner, ServiceOutcomes, SummaryHost, SummaryJob, SummaryStore, WrittenSummary};
 
 use crate::fold::RowScan;
 use crate::naming::QueryTables;
@@ -30,11 +28,6 @@ impl ReadContext {
         let tables = QueryTables::new(self.naming.clone(), tenant.clone());
         let host = Arc::new(Host { tenant: tenant.clone(), tables, observer: self.observer.clone() });
         SummaryStore { tenant: tenant.clone(), bucket: self.bucket.clone(), cache: self.cache.clone(), host }
-    }
-
-    /// Runs [`SummaryStore::has_outdated_names`] at the current time.
-    pub async fn has_outdated_names(&self, tenant: &TenantId, info: &SummaryInfo) -> Result<bool, Fault> {
-        self.summaries(tenant).has_outdated_names(info, self.clock.now_nanos()).await
     }
 
     /// Runs [`SummaryStore::summarise`] with the queries of this context.

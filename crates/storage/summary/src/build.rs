@@ -11,9 +11,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::slice;
 use std::sync::Arc;
 
-use flamestore_block::Block;
 use flamestore_block::read::restricted_to_services;
-use flamestore_contract::{Answer, SharedLabels, SummaryFiles};
+use flamestore_block::{Block, Shard};
+use flamestore_contract::{Answer, SharedLabels};
 use flamestore_flamegraph::quantity::{FoldOptions, Instance, InstanceSum, LoadSum};
 use flamestore_flamegraph::summary::{CodeTable, is_cpu_time};
 use flamestore_model::labels::names::PROFILE_TYPE;
@@ -21,7 +21,6 @@ use flamestore_model::time_text::rfc3339;
 use flamestore_model::{
     Fault, FaultId, Matcher, Missing, ProfileType, QuantityKind, Select, Selector, TenantId, TimeRange, TreeQuery,
 };
-use flamestore_stacks::native::UsedTables;
 use flamestore_tasks::blocking;
 
 use copy::{Copier, Sums};
@@ -40,12 +39,12 @@ const ROW_BYTES: u64 = 256;
 const ALL_CODE: [CodeTable; 2] = [CodeTable::Functions, CodeTable::Libraries];
 /// A merge of a shorter time is not divided.
 const MIN_MERGE_NANOS: i64 = 10_000_000_000;
-/// Time after its window in which a summary is written again because a lookup of names has failed.
-const RETRY_NAMES_NANOS: i64 = 86_400_000_000_000;
 
 #[derive(Clone)]
 pub struct SummaryJob {
     pub info: SummaryInfo,
+    /// The range of a part, or all names.
+    pub services: Shard,
     /// The summaries whose sections are taken over, sorted by time: the former one of an hour, or the hours of a day.
     pub earlier: Vec<ListedSummary>,
     /// The blocks from which the other sections are computed.
@@ -62,9 +61,10 @@ pub struct SummaryJob {
 
 impl SummaryJob {
     /// Joins or copies summaries, without any blocks.
-    pub fn of_summaries(info: SummaryInfo, earlier: Vec<ListedSummary>) -> Self {
+    pub fn of_summaries(info: SummaryInfo, services: Shard, earlier: Vec<ListedSummary>) -> Self {
         SummaryJob {
             info,
+            services,
             earlier,
             blocks: Vec::new(),
             blocks_of_day: Vec::new(),
@@ -90,25 +90,11 @@ pub struct ServiceOutcomes {
     pub late: BTreeSet<String>,
     /// They have lost a section, of which a deletion may match only a part.
     pub deleted: BTreeSet<String>,
+    /// A part was so damaged that its services are unknown.
+    pub has_lost_part: bool,
 }
 
 impl SummaryStore {
-    /// Returns whether debug information has changed the names in a summary.
-    pub async fn has_outdated_names(&self, info: &SummaryInfo, now_nanos: i64) -> Result<bool, Fault> {
-        if !info.has_addresses || self.host.has_current_names(&UsedTables::of_unread_builds()).await {
-            return Ok(false);
-        }
-        let summary = self.stored_summary(info.clone());
-        let is_old = info.window().to_nanos < now_nanos - RETRY_NAMES_NANOS;
-        for same in summary.sections().await?.chunk_by(|a, b| a.symbol_tables == b.symbol_tables) {
-            let is_given_up = is_old && UsedTables::parse(&same[0].symbol_tables).has_failed();
-            if !is_given_up && !summary.has_current_names(&same[0]).await {
-                return Ok(true);
-            }
-        }
-        Ok(false)
-    }
-
     /// Fails if the bucket does, or an earlier summary cannot be read. A service that is damaged or too large keeps what it had,
     /// and is [changed](SummaryInfo::changed) in the new summary.
     pub async fn summarise(
@@ -116,8 +102,12 @@ impl SummaryStore {
         scanner: &impl BlockScanner,
         job: SummaryJob,
     ) -> Result<(WrittenSummary, ServiceOutcomes), Fault> {
-        let listed: Vec<&ListedSummary> = job.earlier.iter().filter(|summary| !summary.info.is_empty).collect();
-        let earlier: Vec<_> = listed.iter().map(|it| self.stored_summary(it.info.clone())).collect();
+        let mut listed = Vec::new();
+        let mut earlier = Vec::new();
+        for summary in job.earlier.iter().filter(|summary| !summary.info.is_empty) {
+            earlier.extend(self.stored_parts(&summary.info, &job.services).await?);
+            listed.resize(earlier.len(), summary);
+        }
         let mut writer = SummaryWriter::new(scanner.scratch())?;
         let mut info = job.info.clone();
         let mut outcome = ServiceOutcomes::default();

@@ -9,10 +9,13 @@ use flamestore_model::{Fault, Hole, ProfileType, TenantId, TimeRange};
 use flamestore_objstore::{Bucket, sealed};
 use serde::{Deserialize, Serialize};
 
+use crate::part::Part;
 use crate::summary_range;
 
 /// Raise it when the files or the definitions of frames and quantities change. Summaries are then written again.
 pub const SUMMARY_VERSION: u32 = 4;
+/// The version of a summary that consists of [parts](Part), which have [`SUMMARY_VERSION`].
+pub const DIVIDED_VERSION: u32 = 5;
 
 /// Returns whether the column `function_id` exists, and has values for a profile type.
 pub(crate) fn has_function_ids(version: u32, profile_type: &str) -> bool {
@@ -66,6 +69,15 @@ impl Period {
             Period::Day => "summaries/day",
             Period::Hour => "summaries/hour",
             Period::FiveMinutes => "summaries/5m",
+        }
+    }
+
+    /// The folder of the parts. Its name is no id, so version 0.7 leaves it alone.
+    pub const fn parts_folder(self) -> &'static str {
+        match self {
+            Period::Day => "summaries/day/parts",
+            Period::Hour => "summaries/hour/parts",
+            Period::FiveMinutes => "summaries/5m/parts",
         }
     }
 }
@@ -148,13 +160,28 @@ impl SummaryInfo {
         }
     }
 
+    /// Adds the changes that another entry has.
+    pub fn add_changes(&mut self, other: &SummaryInfo) {
+        self.is_outdated |= other.is_outdated;
+        other.changed.iter().for_each(|service| self.mark_changed(service));
+    }
+
+    pub fn is_divided(&self) -> bool {
+        self.version == DIVIDED_VERSION
+    }
+
+    /// Returns whether it was computed by the rules of this program.
+    pub fn has_current_version(&self) -> bool {
+        self.version == SUMMARY_VERSION || self.is_divided()
+    }
+
     pub fn is_unchanged(&self) -> bool {
         !self.is_outdated && self.changed.is_empty()
     }
 
     /// Returns whether the services that are not in `changed` have the sums of their blocks.
     pub fn is_valid(&self) -> bool {
-        self.version == SUMMARY_VERSION && !self.is_outdated
+        self.has_current_version() && !self.is_outdated
     }
 }
 
@@ -175,14 +202,20 @@ impl ListedSummary {
     }
 }
 
-/// The `meta.json` of a summary.
+/// The `meta.json` of a summary or a part.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct SummaryMeta {
     pub summary: SummaryInfo,
-    /// Those of its hour when it was written, for a rebuilt index.
+    /// Those of its hour when it was written, for a rebuilt index. A part has those that it adds.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub holes: Vec<Hole>,
     pub(crate) files: Vec<FileMeta>,
+    /// Those of a divided summary, sorted. A range without data has none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub parts: Vec<Part>,
+    /// The own entry of a part that has data.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub part: Option<Part>,
 }
 
 pub fn summary_folder(tenant: &TenantId, period: Period, ulid: Ulid) -> String {
@@ -190,10 +223,20 @@ pub fn summary_folder(tenant: &TenantId, period: Period, ulid: Ulid) -> String {
 }
 
 impl SummaryMeta {
+    pub fn of_parts(summary: SummaryInfo, holes: Vec<Hole>, parts: Vec<Part>) -> Self {
+        SummaryMeta { summary, holes, files: Vec::new(), parts, part: None }
+    }
+
+    /// Must follow the upload of the files.
+    pub async fn write(&self, bucket: &Bucket, folder: &str) -> Result<(), Fault> {
+        let json = serde_json::to_vec(self).map_err(|e| Fault::internal("cannot encode a summary").caused_by(e))?;
+        bucket.put(&format!("{folder}/{META_FILE}"), sealed::seal(json).into()).await
+    }
+
     pub async fn read(bucket: &Bucket, folder: &str) -> Result<Self, Fault> {
         let key = format!("{folder}/{META_FILE}");
         let meta: SummaryMeta = sealed::open(&bucket.get(&key).await?).map_err(|fault| fault.at(&key))?;
-        if meta.summary.version > SUMMARY_VERSION {
+        if meta.summary.version > DIVIDED_VERSION {
             return Err(Fault::invalid(format!("{key} has a newer version than this program reads")));
         }
         Ok(meta)

@@ -4,6 +4,7 @@ mod amounts;
 mod code;
 mod function_hours;
 mod minutes;
+mod parts;
 mod sections;
 mod totals;
 mod trees;
@@ -12,6 +13,7 @@ mod version1;
 use std::ops::Range;
 use std::sync::Arc;
 
+use flamestore_block::Ulid;
 use flamestore_block::read::{BlockCache, BlockDamage};
 use flamestore_block::tables::{Columns, TableFolder, joined};
 use flamestore_flamegraph::minutes::{StepValues, cut_loads};
@@ -23,6 +25,7 @@ pub use amounts::EncodedAmounts;
 pub use code::EncodedCode;
 pub use function_hours::EncodedHours;
 use minutes::EncodedMinutes;
+pub use parts::join_sections;
 pub use totals::EncodedTotals;
 pub use trees::EncodedTrees;
 
@@ -32,10 +35,11 @@ use crate::layout::{SummaryTable, Table};
 /// Number of sections whose loads are decoded at once. Their rows fit into the cache of a core.
 const DECODED_SECTIONS: usize = 32;
 
-/// It is cheap to clone.
+/// Reads a whole summary or one part. It is cheap to clone.
 #[derive(Debug, Clone)]
 pub struct SummaryReader {
     files: TableFolder,
+    id: Ulid,
     version: u32,
 }
 
@@ -49,6 +53,7 @@ pub struct EncodedLoads {
 }
 
 impl SummaryReader {
+    /// Opens a summary that is not divided.
     pub async fn open(
         bucket: Bucket,
         tenant: &TenantId,
@@ -59,8 +64,9 @@ impl SummaryReader {
             let meta = SummaryMeta::read(&bucket, &summary_folder(tenant, info.period, info.ulid)).await?;
             Ok(meta.files)
         });
-        let files = TableFolder::open(bucket.clone(), tenant, info.period.folder(), info.ulid, cache, list).await?;
-        Ok(SummaryReader { files, version: info.version })
+        let files =
+            TableFolder::open(bucket.clone(), tenant, info.period.folder().into(), info.ulid, cache, list).await?;
+        Ok(SummaryReader { files, id: info.ulid, version: info.version })
     }
 
     /// Verifies every checksum, and adds the damage to `damages`. Fails only if the bucket fails.

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use flamestore_block::{BlockCache, Hidden};
+use flamestore_block::{BlockCache, Hidden, Shard};
 use flamestore_contract::{
     AmountDecoder, Answer, CodeDecoder, DeletedProfiles, FoundSummary, HourDecoder, LoadDecoder, Reader, SummaryFiles,
     TotalDecoder, TreeDecoder,
@@ -17,8 +17,9 @@ use flamestore_model::{Fault, ProfileType, Reads, Select, TenantId, TimeRange, T
 use flamestore_objstore::{Account, Bucket};
 use flamestore_stacks::native::UsedTables;
 
-use crate::info::{ListedSummary, SUMMARY_VERSION, SummaryInfo};
-use crate::read::SummaryReader;
+use crate::info::{ListedSummary, SummaryInfo};
+use crate::part::Part;
+use crate::read::{SummaryReader, join_sections};
 
 /// What summaries need from the process that reads them.
 #[async_trait]
@@ -37,9 +38,12 @@ pub struct SummaryStore {
     pub host: Arc<dyn SummaryHost>,
 }
 
+#[derive(Clone)]
 pub(crate) struct StoredSummary {
     tenant: TenantId,
-    pub(crate) info: SummaryInfo,
+    pub(crate) info: Arc<SummaryInfo>,
+    /// Only the parts for these services are read.
+    services: Shard,
     bucket: Bucket,
     account: Arc<Account>,
     cache: Arc<BlockCache>,
@@ -80,30 +84,54 @@ impl SummaryStore {
             inputs: info.inputs(),
             bucket_nanos: info.period.bucket_nanos(),
             changed: (!info.is_outdated).then(|| info.changed.clone()),
-            is_old_version: info.version != SUMMARY_VERSION,
+            is_old_version: !info.has_current_version(),
             has_file_names: info.version > 1,
             is_detailed: info.is_detailed,
             deleted: hidden.into_iter().map(|Hidden { selector, range }| DeletedProfiles { selector, range }).collect(),
             evicted_until_nanos,
             backfilled: info.backfilled.clone(),
-            files: (!info.is_empty).then(|| Arc::new(self.stored_summary(info)) as _),
+            files: (!info.is_empty).then(|| Arc::new(self.stored_summary(info, Shard::default())) as _),
         };
         Ok(rest.map(|()| listed.into_iter().map(found).collect()))
     }
 
-    pub(crate) fn stored_summary(&self, info: SummaryInfo) -> StoredSummary {
+    /// Returns the sorted parts of a summary. One that is not divided has none.
+    pub async fn parts(&self, info: &SummaryInfo) -> Result<Arc<[Part]>, Fault> {
+        SummaryReader::parts(&self.bucket, &self.tenant, info, &self.cache).await
+    }
+
+    /// Returns a whole summary, or each part of a divided one that may have services of a range.
+    pub(crate) async fn stored_parts(&self, info: &SummaryInfo, services: &Shard) -> Result<Vec<StoredSummary>, Fault> {
+        let summary = self.stored_summary(info.clone(), Shard::default());
+        if !info.is_divided() {
+            return Ok(vec![summary]);
+        }
+        let parts = summary.reported(self.parts(info).await)?;
+        let needed = parts.iter().filter(|part| part.may_have(services));
+        Ok(needed.map(|part| StoredSummary { services: part.range.clone(), ..summary.clone() }).collect())
+    }
+
+    pub(crate) fn stored_summary(&self, info: SummaryInfo, services: Shard) -> StoredSummary {
         let tenant = self.tenant.clone();
         let account = self.bucket.open_account();
         let bucket = self.bucket.on(account.clone());
         let cache = self.cache.clone();
         let host = self.host.clone();
-        StoredSummary { tenant, info, bucket, account, cache, host }
+        StoredSummary { tenant, info: Arc::new(info), services, bucket, account, cache, host }
     }
 }
 
 impl StoredSummary {
+    async fn readers(&self) -> Result<Vec<SummaryReader>, Fault> {
+        Box::pin(SummaryReader::open_range(&self.bucket, &self.tenant, &self.info, &self.services, &self.cache)).await
+    }
+
+    /// Opens the only part.
     async fn open(&self) -> Result<SummaryReader, Fault> {
-        self.reported(SummaryReader::open(self.bucket.clone(), &self.tenant, &self.info, self.cache.clone()).await)
+        match <[SummaryReader; 1]>::try_from(self.reported(self.readers().await)?) {
+            Ok([reader]) => Ok(reader),
+            Err(_) => Err(Fault::internal("the rows of a summary must be read from one of its parts")),
+        }
     }
 
     fn reported<T>(&self, read: Result<T, Fault>) -> Result<T, Fault> {
@@ -125,17 +153,29 @@ impl StoredSummary {
 
 #[async_trait]
 impl SummaryFiles for StoredSummary {
+    fn part_of(&self, service: &str) -> Arc<dyn SummaryFiles> {
+        Arc::new(StoredSummary { services: Shard::only(service), ..self.clone() })
+    }
+
     async fn sections_of(&self, scope: SectionScope, of_type: Option<&ProfileType>) -> Result<Arc<[Section]>, Fault> {
-        self.reported(self.open().await?.sections_of(scope, of_type).await)
+        let readers = self.reported(self.readers().await)?;
+        let reads = Vec::from_iter(readers.iter().map(|reader| reader.sections_of(scope, of_type)));
+        self.reported(join_sections(reads).await)
     }
 
     async fn sections_with_some_labels(&self, needs_labels: &NeedsLabels<'_>) -> Result<Arc<[Section]>, Fault> {
-        self.reported(self.open().await?.sections_with_some_labels(needs_labels).await)
+        let readers = self.reported(self.readers().await)?;
+        let reads = Vec::from_iter(readers.iter().map(|reader| reader.sections_with_some_labels(needs_labels)));
+        self.reported(join_sections(reads).await)
     }
 
     async fn open_ahead(&self, scope: SectionScope, file: SummaryFile) {
-        let opened = SummaryReader::open(self.bucket.clone(), &self.tenant, &self.info, self.cache.clone()).await;
-        if let Ok(reader) = opened {
+        // It is not known yet which parts the query needs.
+        if self.info.is_divided() && self.services.is_all() {
+            drop(SummaryReader::parts(&self.bucket, &self.tenant, &self.info, &self.cache).await);
+            return;
+        }
+        for reader in self.readers().await.unwrap_or_default() {
             reader.open_ahead(scope, file).await;
         }
     }

@@ -6,17 +6,20 @@ mod minutes;
 mod trees;
 
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 
-use flamestore_block::meta::META_FILE;
+use flamestore_block::meta::FileMeta;
 use flamestore_block::tables::{Encoded, Group, TableWriter, put_file};
+use flamestore_block::{Shard, Ulid};
 use flamestore_flamegraph::OrderedTree;
 use flamestore_flamegraph::minutes::MinuteRows;
 use flamestore_flamegraph::summary::{CodeRow, LoadRow, SectionScope, TreeRows};
 use flamestore_memory::Scratch;
 use flamestore_model::marks::Marks;
 use flamestore_model::{Fault, Hole, TenantId, TimeRange};
-use flamestore_objstore::{Bucket, sealed};
+use flamestore_objstore::Bucket;
+use futures::{StreamExt, TryStreamExt};
 use parquet::data_type::ByteArray;
 
 pub use code_sums::CodeSums;
@@ -27,6 +30,10 @@ use trees::TreeWriter;
 
 use crate::info::{SUMMARY_VERSION, SummaryInfo, SummaryMeta, has_function_ids, summary_folder};
 use crate::layout::{SummaryTable, Table};
+use crate::part::{Part, draft_folder};
+
+/// Number of files that are uploaded concurrently.
+const PARALLEL_FILES: usize = 4;
 
 /// A [`Section`](flamestore_flamegraph::summary::Section) with its rows.
 #[derive(Debug, Default)]
@@ -70,7 +77,8 @@ pub struct SummaryWriter {
     minutes: Option<MinuteWriter>,
     trees: Option<TreeWriter>,
     function_hours: Option<HourWriter>,
-    is_empty: bool,
+    /// The first and the last one.
+    services_seen: Option<RangeInclusive<String>>,
     has_addresses: bool,
 }
 
@@ -95,6 +103,17 @@ struct DetailRows {
 pub struct WrittenSummary {
     info: SummaryInfo,
     files: Vec<(&'static str, Encoded)>,
+    services: Option<RangeInclusive<String>>,
+}
+
+/// What the `meta.json` of a part has beside its files.
+pub struct NewPart {
+    pub draft: Ulid,
+    pub range: Shard,
+    pub sources: Option<Ulid>,
+    /// What the entry of its summary must tell about its range.
+    pub entry: SummaryInfo,
+    pub holes: Vec<Hole>,
 }
 
 impl SummaryWriter {
@@ -107,7 +126,7 @@ impl SummaryWriter {
             minutes: None,
             trees: None,
             function_hours: None,
-            is_empty: true,
+            services_seen: None,
             has_addresses: false,
         })
     }
@@ -127,7 +146,10 @@ impl SummaryWriter {
 
     /// Sections must be sorted by profile type and service, and unique.
     pub fn add(&mut self, profile_type: &str, service: &str, section: &SectionInput) -> Result<(), Fault> {
-        self.is_empty = false;
+        self.services_seen = Some(match self.services_seen.take().map(RangeInclusive::into_inner) {
+            Some((first, last)) => first.min(service.to_owned())..=last.max(service.to_owned()),
+            None => service.to_owned()..=service.to_owned(),
+        });
         self.has_addresses |= !section.symbol_tables.is_empty();
         let key = [ByteArray::from(service), ByteArray::from(profile_type)];
         let has_ids = has_function_ids(SUMMARY_VERSION, profile_type);
@@ -158,7 +180,7 @@ impl SummaryWriter {
     }
 
     pub fn finish(self, info: SummaryInfo) -> Result<WrittenSummary, Fault> {
-        let info = SummaryInfo { is_empty: self.is_empty, has_addresses: self.has_addresses, ..info };
+        let info = SummaryInfo { is_empty: self.services_seen.is_none(), has_addresses: self.has_addresses, ..info };
         let mut files = Vec::new();
         for Files { scope, services, load, functions, libraries } in [self.services].into_iter().chain(self.groups) {
             for (table, writer) in SummaryTable::ALL.into_iter().zip([services, load, functions, libraries]) {
@@ -172,7 +194,7 @@ impl SummaryWriter {
         if let Some(hours) = self.function_hours {
             files.push((Table::FUNCTION_HOURS.file(), hours.table.finish()?));
         }
-        Ok(WrittenSummary { info, files })
+        Ok(WrittenSummary { info, files, services: self.services_seen })
     }
 }
 
@@ -282,20 +304,43 @@ fn next_code_row<'a>(
 }
 
 impl WrittenSummary {
-    /// Uploads the files, and then `meta.json`. Returns the entry for the index.
+    pub fn info(&self) -> &SummaryInfo {
+        &self.info
+    }
+
+    /// Uploads a whole summary. Returns the entry for the index.
     pub async fn upload(self, bucket: &Bucket, tenant: &TenantId, holes: Vec<Hole>) -> Result<SummaryInfo, Fault> {
-        let WrittenSummary { info, files } = self;
+        let WrittenSummary { info, files, .. } = self;
         if info.is_empty {
             return Ok(info);
         }
         let folder = summary_folder(tenant, info.period, info.ulid);
-        let meta =
-            SummaryMeta { summary: info, holes, files: files.iter().map(|(name, file)| file.describe(name)).collect() };
-        for (name, file) in files {
-            put_file(bucket, format!("{folder}/{name}"), file.content).await?;
-        }
-        let json = serde_json::to_vec(&meta).map_err(|e| Fault::internal("cannot encode a summary").caused_by(e))?;
-        bucket.put(&format!("{folder}/{META_FILE}"), sealed::seal(json).into()).await?;
+        let files = put_files(bucket, &folder, files).await?;
+        let meta = SummaryMeta { summary: info, holes, files, parts: Vec::new(), part: None };
+        meta.write(bucket, &folder).await?;
         Ok(meta.summary)
     }
+
+    /// Uploads a part. One without data gets only a `meta.json`, which tells other compactors that its range is done.
+    pub async fn upload_part(self, bucket: &Bucket, tenant: &TenantId, new: NewPart) -> Result<SummaryMeta, Fault> {
+        let NewPart { draft, range, sources, entry, holes } = new;
+        let folder = format!("{}/{}", draft_folder(tenant, entry.period, draft), entry.ulid);
+        let files = if entry.is_empty { Vec::new() } else { put_files(bucket, &folder, self.files).await? };
+        let part = self.services.map(|services| {
+            let (first_service, last_service) = services.into_inner();
+            let has_addresses = entry.has_addresses;
+            Part { range, draft, ulid: entry.ulid, first_service, last_service, has_addresses, sources }
+        });
+        let meta = SummaryMeta { summary: entry, holes, files, parts: Vec::new(), part };
+        meta.write(bucket, &folder).await?;
+        Ok(meta)
+    }
+}
+
+async fn put_files(bucket: &Bucket, folder: &str, files: Vec<(&'static str, Encoded)>) -> Result<Vec<FileMeta>, Fault> {
+    let described = files.iter().map(|(name, file)| file.describe(name)).collect();
+    let puts = files.into_iter().map(|(name, file)| put_file(bucket, format!("{folder}/{name}"), file.content));
+    let puts = Vec::from_iter(puts.map(Box::pin));
+    futures::stream::iter(puts).buffer_unordered(PARALLEL_FILES).try_collect::<Vec<_>>().await?;
+    Ok(described)
 }

@@ -27,6 +27,7 @@ pub(crate) struct TenantTotals {
     pub(crate) losses: usize,
     pub(crate) suddenly_expired: usize,
     pub(crate) incomplete_summaries: usize,
+    pub(crate) divided_summaries: usize,
     pub(crate) holes: usize,
     /// Time since the last profile of the oldest block that was never compacted. Zero if there is none.
     pub(crate) oldest_uncompacted: Duration,
@@ -61,6 +62,8 @@ metrics! {
         suddenly_expired: Gauge["tenant"] = "flamestore_compactor_suddenly_expired";
         /// Summaries of hours that lack a service, because it is damaged or too large.
         incomplete_summaries: Gauge["tenant"] = "flamestore_compactor_incomplete_summaries";
+        /// Summaries of hours and days that consist of parts, which version 0.7 cannot read.
+        divided_summaries: Gauge["tenant"] = "flamestore_compactor_divided_summaries";
         /// Hours whose profiles are gone and whose summaries lack data, without those that a deletion has caused.
         holes: Gauge["tenant"] = "flamestore_compactor_history_holes";
         /// Time since the last profile of the oldest block that was never compacted.
@@ -174,6 +177,7 @@ impl BlocksByTenant {
             gauge(blocks.losses),
             gauge(blocks.suddenly_expired),
             gauge(blocks.incomplete_summaries),
+            gauge(blocks.divided_summaries),
             gauge(blocks.holes),
             gauge(blocks.index_seq),
             gauge(blocks.index_bytes),
@@ -193,7 +197,7 @@ impl BlocksByTenant {
         self.metrics.oldest_uncompacted_seconds.remove([name]);
     }
 
-    fn gauges(&self) -> [&By<Gauge, 1>; 12] {
+    fn gauges(&self) -> [&By<Gauge, 1>; 13] {
         [
             &self.metrics.marked,
             &self.metrics.partial,
@@ -202,6 +206,7 @@ impl BlocksByTenant {
             &self.metrics.losses,
             &self.metrics.suddenly_expired,
             &self.metrics.incomplete_summaries,
+            &self.metrics.divided_summaries,
             &self.metrics.holes,
             &self.metrics.index_seq,
             &self.metrics.index_bytes,
@@ -227,6 +232,7 @@ fn added(mut sum: Tenant, Tenant { blocks, jobs, .. }: &Tenant) -> Tenant {
     total.losses += blocks.losses;
     total.suddenly_expired += blocks.suddenly_expired;
     total.incomplete_summaries += blocks.incomplete_summaries;
+    total.divided_summaries += blocks.divided_summaries;
     total.holes += blocks.holes;
     total.oldest_uncompacted = total.oldest_uncompacted.max(blocks.oldest_uncompacted);
     total.index_seq = total.index_seq.max(blocks.index_seq);

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, HashSet};
 
 use flamestore_index::{Snapshot, hours_of};
 use flamestore_model::{TenantId, TimeRange};
-use flamestore_summary::{Failure, ListedSummary, Period, SUMMARY_VERSION, summary_range};
+use flamestore_summary::{Failure, ListedSummary, Period, summary_range};
 
 use crate::run::Compactor;
 
@@ -24,11 +24,17 @@ pub(crate) struct Ages {
     summaries_from_nanos: Option<i64>,
     /// Failures before this time are tried again.
     retry_before_ms: i64,
+    joins_parts: bool,
 }
 
 impl Ages {
     pub(crate) fn keeps_history(self) -> bool {
         self.summaries_from_nanos.is_some()
+    }
+
+    /// Returns whether divided summaries are written again as whole ones.
+    pub(super) fn joins_parts(self) -> bool {
+        self.joins_parts
     }
 
     pub(crate) fn is_expired(self, window: TimeRange) -> bool {
@@ -40,13 +46,14 @@ impl Ages {
 
     /// Returns whether the summary of an hour needs no work now, apart from its names.
     pub(super) fn is_current(self, hour: &ListedSummary) -> bool {
-        is_complete(hour) || last_failure(hour).is_some_and(|(_, tried_ms)| tried_ms >= self.retry_before_ms)
+        let has_just_failed = last_failure(hour).is_some_and(|(_, tried_ms)| tried_ms >= self.retry_before_ms);
+        (is_complete(hour) || has_just_failed) && !(self.joins_parts && hour.info.is_divided())
     }
 }
 
 /// Returns whether the summary of an hour has all that its blocks can give.
 fn is_complete(hour: &ListedSummary) -> bool {
-    hour.hidden.is_empty() && hour.info.is_unchanged() && (hour.info.version == SUMMARY_VERSION || hour.is_evicted())
+    hour.hidden.is_empty() && hour.info.is_unchanged() && (hour.info.has_current_version() || hour.is_evicted())
 }
 
 /// Returns the times of the first and the last attempt, if nothing has changed since a summary failed.
@@ -64,15 +71,12 @@ pub(super) struct Day {
 }
 
 impl Day {
-    pub(super) fn needs_summary(&self) -> bool {
-        let has_all_hours =
-            |day: &ListedSummary| day.hidden.is_empty() && day.info.is_valid() && day.info.is_unchanged();
-        let is_current = |day: &ListedSummary| has_all_hours(day) || last_failure(day).is_some();
-        self.summary.as_ref().is_none_or(|day| !is_current(day))
-    }
-
-    pub(super) fn needs_details(&self) -> bool {
-        self.summary.as_ref().is_some_and(|day| !day.info.is_detailed && !day.info.is_empty && !day.is_evicted())
+    pub(super) fn needs_summary(&self, ages: Ages) -> bool {
+        let Some(day) = &self.summary else { return true };
+        let has_all_hours = day.hidden.is_empty() && day.info.is_valid() && day.info.is_unchanged();
+        let is_current = has_all_hours || last_failure(day).is_some();
+        let lacks_details = !day.info.is_detailed && !day.info.is_empty && !day.is_evicted();
+        !is_current || lacks_details || (ages.joins_parts && day.info.is_divided())
     }
 }
 
@@ -86,6 +90,7 @@ impl Compactor {
             profiles_from_nanos: limits.kept_from_nanos(now_nanos).max(after_evicted).max(0),
             summaries_from_nanos: limits.summaries_from_nanos(now_nanos),
             retry_before_ms: self.started_ms.clamp(now_ms.saturating_sub(RETRY_MS), now_ms),
+            joins_parts: self.config.summary_part_services == 0,
         }
     }
 
@@ -111,19 +116,28 @@ impl Compactor {
         (inputs.to_nanos / 1_000_000).saturating_add(self.config.plan.settle.as_millis() as i64)
     }
 
+    pub(super) fn needs_summaries(&self, snapshot: &Snapshot, ages: Ages) -> bool {
+        let profiles = || snapshot.blocks.iter().map(|block| block.stats.profiles).sum::<u64>();
+        ages.keeps_history() || !snapshot.summaries.is_empty() || profiles() >= MIN_PROFILES
+    }
+
     pub(super) fn days(&self, snapshot: &Snapshot, ages: Ages) -> BTreeMap<i64, Day> {
+        self.days_in(snapshot, ages, TimeRange::ALL)
+    }
+
+    /// `range` must consist of whole days.
+    pub(super) fn days_in(&self, snapshot: &Snapshot, ages: Ages, range: TimeRange) -> BTreeMap<i64, Day> {
         let mut days: BTreeMap<i64, Day> = BTreeMap::new();
-        let profiles: u64 = snapshot.blocks.iter().map(|block| block.stats.profiles).sum();
-        if profiles < MIN_PROFILES && !ages.keeps_history() && snapshot.summaries.is_empty() {
+        if !self.needs_summaries(snapshot, ages) {
             return days;
         }
         let hour_nanos = Period::Hour.nanos();
-        let with_blocks: HashSet<TimeRange> =
-            snapshot.blocks.iter().flat_map(|block| hours_of(block.range())).collect();
-        for hour in with_blocks.into_iter().filter(|hour| !ages.is_expired(*hour)) {
+        let blocks = snapshot.blocks.iter().filter(|block| block.range().overlaps(range));
+        let with_blocks: HashSet<TimeRange> = blocks.flat_map(|block| hours_of(block.range())).collect();
+        for hour in with_blocks.into_iter().filter(|hour| hour.overlaps(range) && !ages.is_expired(*hour)) {
             days.entry(Period::Day.around(hour.from_nanos).from_nanos).or_default().hours.insert(hour.from_nanos, None);
         }
-        let all = snapshot.summaries_in(TimeRange { from_nanos: 0, to_nanos: i64::MAX });
+        let all = snapshot.summaries_in(range);
         for summary in all.into_iter().filter(|summary| !ages.is_expired(summary.info.window())) {
             let from_nanos = summary.info.window().from_nanos;
             let day = days.entry(Period::Day.around(from_nanos).from_nanos).or_default();
@@ -152,14 +166,13 @@ impl Compactor {
     /// Returns the time at which the next summary is due, unless the index changes.
     pub(crate) fn next_summary_ms(&self, tenant: &TenantId, snapshot: &Snapshot) -> Option<i64> {
         let ages = self.ages(tenant, snapshot);
-        let mut due = Vec::new();
+        let mut due = Vec::from_iter(snapshot.summary_drafts.first().map(|_| self.clock.now_millis()));
         for (from_nanos, day) in self.days(snapshot, ages) {
             let hours = day.hours.iter().filter(|(_, summary)| !summary.as_ref().is_some_and(|it| ages.is_current(it)));
             due.extend(hours.map(|(hour, _)| self.settled_ms(Period::Hour, *hour)));
             let failures = day.hours.values().flatten().filter_map(last_failure);
             due.extend(failures.map(|(_, tried_ms)| tried_ms.saturating_add(RETRY_MS + 1)));
-            let is_needed =
-                (day.needs_summary() || day.needs_details()) && !ages.is_expired(Period::Day.around(from_nanos));
+            let is_needed = day.needs_summary(ages) && !ages.is_expired(Period::Day.around(from_nanos));
             due.extend(is_needed.then(|| self.settled_ms(Period::Day, from_nanos)));
         }
         let has_addresses = snapshot.summaries.iter().any(|summary| summary.has_addresses);

@@ -4,33 +4,57 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use flamestore_block::Meta;
 use flamestore_block::ulid::block_id;
+use flamestore_block::{Meta, Shard};
 use flamestore_flamegraph::summary::FEW_SERVICES;
 use flamestore_index::{Index, Snapshot, View};
 use flamestore_model::{Fault, TenantId, TimeRange};
-use flamestore_summary::{ListedSummary, Period, SummaryInfo, SummaryJob};
+use flamestore_summary::{Draft, ListedSummary, Period, SummaryInfo, SummaryJob, summary_range};
 use flamestore_tasks::Periodic;
 
-use super::{Update, new_info};
+use super::job::Built;
+use super::{Run, Scope, Wanted};
 use crate::run::Compactor;
 
 const KEPT_NANOS: i64 = 2 * Period::Hour.nanos();
 const CHECK_INTERVAL: Duration = Duration::from_secs(150);
+/// Interval at which a compactor looks for the parts of summaries that others have started.
+const HELP_INTERVAL: Duration = Duration::from_secs(30);
 /// A flush has the profiles of a window if it has some that are this much later.
 const LATER_NANOS: i64 = 60_000_000_000;
 
 impl Compactor {
     /// Runs beside compactions, which can take many minutes. These find the large tenants.
-    pub(crate) async fn summarise_recent_periodically(&self) {
-        let round = || async {
-            let tenants = self.large_tenants.lock().await.clone();
-            for tenant in tenants {
-                // The error is logged.
-                drop(Box::pin(self.summarise_recent(&tenant)).await);
+    pub(crate) async fn watch_large_tenants(&self) {
+        let mut checked = self.clock.monotonic_nanos();
+        let round = || {
+            let checks = self.clock.since(checked) >= CHECK_INTERVAL;
+            if checks {
+                checked = self.clock.monotonic_nanos();
+            }
+            async move {
+                let tenants = self.large_tenants.lock().await.clone();
+                for tenant in tenants {
+                    Box::pin(self.watch(&tenant, checks)).await;
+                }
             }
         };
-        Periodic::every(CHECK_INTERVAL).after(CHECK_INTERVAL).run(round).await;
+        Periodic::every(HELP_INTERVAL).after(HELP_INTERVAL).run(round).await;
+    }
+
+    /// Joins the work on divided summaries. If `checks` is set, it also starts those of five minutes that are due.
+    async fn watch(&self, tenant: &TenantId, checks: bool) {
+        // The next compaction run reports an index that cannot be read.
+        let latest = self.admin.index(tenant).latest().await.and_then(|latest| latest.snapshot);
+        let mut drafts = latest.map(|snapshot| snapshot.summary_drafts).unwrap_or_default();
+        drafts.retain(|draft| draft.summary.is_divided());
+        if !drafts.iter().all(is_recent) {
+            self.summary_queue.push(tenant, Scope::Started, None);
+        }
+        if checks || drafts.iter().any(is_recent) {
+            // The error is logged.
+            drop(Box::pin(self.summarise_recent(tenant)).await);
+        }
     }
 
     /// Returns whether a tenant has many services now.
@@ -53,67 +77,21 @@ impl Compactor {
         let tenant = index.tenant();
         // The lock also keeps a compaction run and a check apart, which a lease of this process would not.
         let mut large_tenants = self.large_tenants.lock().await;
-        let view = self.listed_view(index).await?;
+        let view = self.admin.view(index).await?;
         if !self.is_large(&view) {
             large_tenants.remove(tenant);
             return Ok(());
         }
         large_tenants.insert(tenant.clone());
-        let due = self.due_windows(&view.snapshot);
-        if due.is_empty() {
-            return Ok(());
-        }
-        let job = block_id(0, &[b"recent summaries"]);
-        let leases = Box::pin(self.leases.tenant_leases(tenant)).await;
-        if !leases.is_free(job) {
-            return Ok(());
-        }
-        let Some(lease) = Box::pin(self.leases.lease(tenant, job, vec![job], &leases)).await else { return Ok(()) };
-        let started = self.clock.monotonic_nanos();
-        let work = async {
-            for window in due.into_iter().take_while(|_| self.clock.since(started) <= CHECK_INTERVAL) {
-                // A merge in the meantime would fail the commit.
-                let view = self.listed_view(index).await?;
-                let written = Vec::from_iter(Box::pin(self.summarise_window(tenant, &view.snapshot, window)).await?);
-                Box::pin(self.commit_summaries(index, &view, Update { written, ..Update::default() })).await?;
+        let mut run = Run::new(self, index, view, CHECK_INTERVAL);
+        run.prepare().await?;
+        for window in self.due_windows(&run.view.snapshot) {
+            if !run.has_time() {
+                break;
             }
-            Ok(())
-        };
-        let ended = self.leases.hold_during(&lease, Box::pin(work)).await;
-        self.leases.release(&lease).await;
-        ended
-    }
-
-    /// Returns a view whose snapshot has the newest flushes.
-    async fn listed_view(&self, index: &Index) -> Result<View, Fault> {
-        let mut view = self.admin.view_for_plans(index).await?;
-        if view.unlisted > 0 {
-            view.snapshot = Box::pin(self.list(index, &view)).await?;
+            Box::pin(run.write_recent(window)).await?;
         }
-        Ok(view)
-    }
-
-    /// Returns `None` if a block cannot be opened.
-    async fn summarise_window(
-        &self,
-        tenant: &TenantId,
-        base: &Snapshot,
-        window: TimeRange,
-    ) -> Result<Option<SummaryInfo>, Fault> {
-        let mut info = new_info(base, Period::FiveMinutes, window.from_nanos, self.clock.now_nanos());
-        info.is_evicted = Some(false);
-        let (blocks, are_all_open) = Box::pin(self.open_blocks(tenant, base, info.inputs())).await?;
-        if !are_all_open {
-            return Ok(None);
-        }
-        let job = SummaryJob {
-            blocks,
-            blocks_of_day: Vec::new(),
-            has_all_blocks: true,
-            visible: self.visible_series(tenant),
-            ..SummaryJob::of_summaries(info, Vec::new())
-        };
-        Ok(Some(self.write_summary(tenant, job, |_| Vec::new()).await?.0))
+        Ok(())
     }
 
     /// Returns the windows with blocks that have no usable summary, the newest first.
@@ -123,9 +101,9 @@ impl Compactor {
         // Queries read a few changed services from samples.
         let is_usable = |summary: &ListedSummary| summary.info.is_valid() && summary.hidden.is_empty();
         let is_due = |window: &TimeRange| {
-            index.blocks.iter().any(|block| block.range().overlaps(*window))
-                && !index.recent_summaries_in(*window).iter().any(is_usable)
-                && self.is_flushed(index, *window)
+            let is_needed = index.blocks.iter().any(|block| block.range().overlaps(*window))
+                && !index.recent_summaries_in(*window).iter().any(is_usable);
+            index.draft_of(*window).is_some() || (is_needed && self.is_flushed(index, *window))
         };
         let mut due: Vec<TimeRange> = starts.map(|start| Period::FiveMinutes.around(start)).filter(is_due).collect();
         due.reverse();
@@ -149,5 +127,40 @@ impl Compactor {
     pub(crate) fn recent_range(&self) -> TimeRange {
         let to_nanos = self.clock.now_nanos();
         TimeRange { from_nanos: Period::FiveMinutes.around(to_nanos - KEPT_NANOS).from_nanos, to_nanos }
+    }
+}
+
+fn is_recent(draft: &Draft) -> bool {
+    draft.summary.period == Period::FiveMinutes
+}
+
+impl Run<'_> {
+    /// Leaves the commit to the compactor that finishes the last part.
+    async fn write_recent(&mut self, window: TimeRange) -> Result<(), Fault> {
+        let in_parts = |run: &Self| run.view.snapshot.draft_of(window).filter(|it| it.summary.is_divided()).cloned();
+        if in_parts(self).is_none() {
+            // Another compactor may have written the window during the earlier ones.
+            let is_due = self.compactor.due_windows(&self.view.snapshot).contains(&window);
+            let inputs = TimeRange { to_nanos: window.to_nanos, ..summary_range(window) };
+            if !is_due || !Box::pin(self.open_blocks(inputs, &Shard::default())).await?.1 {
+                return Ok(());
+            }
+            let wanted = [Wanted::new(Period::FiveMinutes, window.from_nanos)];
+            Box::pin(self.start(block_id(0, &[b"recent summaries"]), &wanted)).await?;
+        }
+        self.write_drafts(Vec::from_iter(in_parts(self))).await.map(drop)
+    }
+
+    pub(super) async fn build_recent(&self, mut info: SummaryInfo, services: &Shard) -> Result<Built, Fault> {
+        info.is_evicted = Some(false);
+        let (blocks, are_all_open) = Box::pin(self.open_blocks(info.inputs(), services)).await?;
+        info.is_outdated = !are_all_open;
+        let job = SummaryJob {
+            blocks,
+            has_all_blocks: true,
+            visible: self.visible_series(),
+            ..SummaryJob::of_summaries(info, services.clone(), Vec::new())
+        };
+        Ok(Built::without_holes(self.compute(job).await?.0))
     }
 }

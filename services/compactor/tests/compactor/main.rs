@@ -17,6 +17,7 @@ mod idle;
 mod leases;
 mod lost;
 mod manifests;
+mod parts;
 #[path = "../shared/peers.rs"]
 mod peers;
 mod profilers;
@@ -27,6 +28,7 @@ mod same;
 mod scale;
 mod service_reads;
 mod shards;
+mod shared_work;
 mod sim;
 mod summaries;
 mod summary_reads;

@@ -5,11 +5,12 @@
 
 use std::collections::BTreeMap;
 
+use flamestore_compactor::CompactorConfig;
 use flamestore_model::Completeness;
 
 use crate::summaries::{START_MS, costs, run};
 use crate::support::runtime;
-use crate::tenant::{DAY_MS, Tenant, usual};
+use crate::tenant::{DAY_MS, Tenant, divided, usual};
 
 #[derive(Debug, Clone, Copy)]
 enum Step {
@@ -35,12 +36,21 @@ const STEPS: [Step; 11] = {
 
 #[test]
 fn random_histories_are_right_or_marked_for_a_reason() {
+    check_seeds(usual);
+}
+
+#[test]
+fn random_histories_in_parts_are_right_or_marked_for_a_reason() {
+    check_seeds(divided);
+}
+
+fn check_seeds(tune: fn(&mut CompactorConfig)) {
     let text = std::env::var("SUMMARY_SEEDS").unwrap_or_else(|_| "1..7".into());
     let (first, end) = text.split_once("..").expect("SUMMARY_SEEDS is a range such as 1..100");
     let mut failed = 0;
     // In the first one, a replaced summary is left beside one that has a hole. In the others, a rebuilt index must find a hole.
     for seed in [58, 752, 902].into_iter().chain(first.parse().unwrap()..end.parse().unwrap()) {
-        if let Err(why) = runtime().block_on(Simulation::run(seed)) {
+        if let Err(why) = runtime().block_on(Simulation::run(seed, tune)) {
             println!("seed {seed}: {why}");
             failed += 1;
         }
@@ -55,8 +65,8 @@ struct Simulation {
 }
 
 impl Simulation {
-    async fn run(seed: u64) -> Result<(), String> {
-        let mut tenant = Tenant::start(100 + seed, usual).await;
+    async fn run(seed: u64, tune: fn(&mut CompactorConfig)) -> Result<(), String> {
+        let mut tenant = Tenant::start(100 + seed, tune).await;
         if seed.is_multiple_of(3) {
             tenant.keep_both("10d", "0s");
         }

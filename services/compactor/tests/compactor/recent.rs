@@ -33,7 +33,11 @@ async fn fleet(services: u64) -> World {
 }
 
 async fn recent_summaries(world: &World) -> usize {
-    summary_objects(world).await.iter().filter(|key| key.contains("/5m/") && key.ends_with("meta.json")).count()
+    summary_objects(world)
+        .await
+        .iter()
+        .filter(|key| key.contains("/5m/") && !key.contains("/parts/") && key.ends_with("meta.json"))
+        .count()
 }
 
 async fn checked(world: &World, request: CostsRequest) -> Answer<Value> {

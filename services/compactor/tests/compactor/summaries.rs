@@ -30,7 +30,7 @@ pub(crate) const MINUTE_MS: i64 = 60_000;
 pub(crate) const HOUR_MS: i64 = 60 * MINUTE_MS;
 const HOURS: i64 = 27;
 const SERVICES: u64 = 4;
-const INTERVAL_MS: i64 = 2 * MINUTE_MS;
+pub(crate) const INTERVAL_MS: i64 = 2 * MINUTE_MS;
 pub(crate) const MEMORY: &str = "memory:inuse_space:bytes:space:bytes";
 const FUNCTIONS: [&str; 7] = [
     "main.run",
@@ -257,7 +257,7 @@ pub(crate) fn assert_same(a: &Value, b: &Value, context: &str) {
     }
 }
 
-async fn compare(world: &World, when: &str) {
+pub(crate) async fn compare(world: &World, when: &str) {
     let whole = costs("{}", START_MS, START_MS + HOURS * HOUR_MS).into();
     for request in [whole].into_iter().chain((0..16).map(|_| random_request(world))) {
         let fast = run(world, request.clone(), true).await;
@@ -268,7 +268,7 @@ async fn compare(world: &World, when: &str) {
 }
 
 /// Returns the number of blocks that the costs of all whole hours read.
-async fn blocks_read(world: &World) -> u64 {
+pub(crate) async fn blocks_read(world: &World) -> u64 {
     run(world, costs("{}", START_MS, START_MS + HOURS * HOUR_MS), true).await.reads.blocks
 }
 

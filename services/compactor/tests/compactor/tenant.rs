@@ -138,6 +138,12 @@ impl Tenant {
     }
 }
 
+/// Each service has a part of its own.
+pub(crate) fn divided(config: &mut flamestore_compactor::CompactorConfig) {
+    usual(config);
+    config.summary_part_services = 1;
+}
+
 pub(crate) fn usual(config: &mut flamestore_compactor::CompactorConfig) {
     config.compaction_interval = Duration::from_secs(1800);
 }

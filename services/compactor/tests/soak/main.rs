@@ -121,6 +121,7 @@ impl World {
             data_dir: dir.join("compactor"),
             concurrency: 1,
             max_time_on_tenant: None,
+            summary_part_services: 64,
             disk: None,
             manifests: Some(Default::default()),
             enabled_tenants: vec![],

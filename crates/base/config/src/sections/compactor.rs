@@ -69,6 +69,8 @@ section! {
         max_memory_bytes: u64 = "auto", ours("compactor.max_memory_bytes", "compactor.max-memory-bytes");
         /// Size above which compacted blocks are split by service. 0 = never.
         max_block_bytes: u64 = "536870912", ours("compactor.max_block_bytes", "compactor.max-block-bytes");
+        /// Services in a part of a large tenant's summaries. 0 = no parts, and existing ones are joined, as 0.7 needs it.
+        summary_part_services: usize = "64", ours("compactor.summary_part_services", "compactor.summary-part-services");
         /// Directory for temporary compaction files, exclusive to one process; empty = compactor in
         /// pyroscopedb.data_path.
         data_dir: PathBuf = "", active("compactor.data_dir", "compactor.data-dir");

@@ -101,9 +101,9 @@ impl Needs {
     }
 }
 
-/// The part of a summary that answers a part of the range.
+/// The sections of a summary that answer a part of the range, and are in the same files.
 pub struct Piece {
-    /// The id of the summary.
+    /// The id of the summary, or of its [part](Section::part).
     pub id: u128,
     pub window: TimeRange,
     pub range: TimeRange,
@@ -176,12 +176,20 @@ impl Plan {
         self.with_samples.extend((!lacks_samples).then_some(range));
         missed.into_iter().for_each(|service| self.rest.entry(Some(service)).or_default().push(range));
         self.label_sets.extend(label_sets);
-        for sections in [services, groups].into_iter().filter(|sections| !sections.is_empty()) {
-            let FoundSummary { id, window, has_file_names, .. } = summary;
-            let piece = |files| Arc::new(Piece { id, window, range, is_final, has_file_names, files, sections });
-            self.pieces.extend(summary.files.clone().map(piece));
+        let FoundSummary { window, has_file_names, files: Some(files), .. } = summary else { return };
+        for (id, sections) in [services, groups].into_iter().flat_map(by_part) {
+            let files = files.part_of(&sections[0].section.service);
+            self.pieces.push(Arc::new(Piece { id, window, range, is_final, has_file_names, files, sections }));
         }
     }
+}
+
+fn by_part(sections: Vec<ChosenSection>) -> BTreeMap<u128, Vec<ChosenSection>> {
+    let mut parts = BTreeMap::<u128, Vec<ChosenSection>>::new();
+    for chosen in sections {
+        parts.entry(chosen.section.part).or_default().push(chosen);
+    }
+    parts
 }
 
 pub fn is_day(summary: &FoundSummary) -> bool {

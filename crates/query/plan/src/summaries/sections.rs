@@ -85,6 +85,7 @@ impl Question {
         let Some(files) = choice.summary.files.clone() else {
             return Ok(Selecting::new(self, choice, Arc::from([])).finish());
         };
+        let files = self.selector.service().map_or_else(|| files.clone(), |service| files.part_of(service));
         let sections = if self.known.is_empty() || self.needs.select.profile_type.is_some() {
             let groups_ahead = async {
                 // An error occurs again below.

@@ -1,5 +1,6 @@
 //! Reads a folder of Parquet files that is not a block, with the caches and checksums of a block.
 
+use std::borrow::Cow;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -37,7 +38,7 @@ impl TableFolder {
     pub async fn open(
         bucket: Bucket,
         tenant: &TenantId,
-        parent: &'static str,
+        parent: Cow<'static, str>,
         ulid: Ulid,
         cache: Arc<BlockCache>,
         files: BoxFuture<'_, Result<Vec<FileMeta>, Fault>>,

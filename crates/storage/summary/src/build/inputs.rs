@@ -28,7 +28,7 @@ pub(super) struct Inputs {
 /// By profile type and service.
 pub(super) type AllInputs = BTreeMap<Arc<str>, BTreeMap<Arc<str>, Inputs>>;
 
-/// `earlier` has the files of each summary in `listed`.
+/// `earlier` has whole summaries and parts, and `listed` the entry of each.
 pub(super) async fn inputs(
     job: &SummaryJob,
     listed: &[&ListedSummary],
@@ -39,7 +39,14 @@ pub(super) async fn inputs(
     let mut all = AllInputs::new();
     let mut affected = BTreeSet::new();
     for (at, (ListedSummary { info, hidden, .. }, summary)) in listed.iter().zip(earlier).enumerate() {
-        for section in summary.sections().await?.iter() {
+        let sections = match summary.sections().await {
+            Err(fault) if fault.is_data_loss() && job.salvages && info.is_divided() => {
+                outcome.has_lost_part = true;
+                continue;
+            }
+            sections => sections?,
+        };
+        for section in sections.iter().filter(|section| job.services.has(&section.service)) {
             let mut deleted = DeletedPart::Nothing;
             let has_blocks = job.has_blocks_of(&section.service);
             for request in hidden {
@@ -71,7 +78,7 @@ pub(super) async fn inputs(
     let had_sections: BTreeSet<Arc<str>> = all.values().flat_map(BTreeMap::keys).cloned().collect();
     for dataset in job.blocks.iter().flat_map(|block| block.meta().datasets.iter()) {
         let service = &*dataset.service_name;
-        if !is_needed(service) || !dataset.range().overlaps(job.info.inputs()) {
+        if !job.services.has(service) || !is_needed(service) || !dataset.range().overlaps(job.info.inputs()) {
             continue;
         }
         let is_in_window = dataset.range().overlaps(job.info.window());

@@ -125,8 +125,9 @@ impl SummaryReader {
         }
         let columns = Box::pin(self.files.columns(table.file(), &paths, &rows)).await?;
         let is_version1 = self.is_version1();
+        let part = self.id.0;
         let mut found =
-            try_blocking(move || with_details(&columns.check()?, &rows, places, scope, is_version1, has_labels))
+            try_blocking(move || with_details(&columns.check()?, &rows, places, part, scope, is_version1, has_labels))
                 .await?;
         if !is_version1 {
             return Ok(found);
@@ -213,6 +214,7 @@ fn with_details(
     columns: &Checked,
     rows: &[Range<u64>],
     places: Vec<Place>,
+    part: u128,
     scope: SectionScope,
     is_version1: bool,
     has_labels: bool,
@@ -231,6 +233,7 @@ fn with_details(
     let trees = tree_rows(columns, rows)?;
     let hour_rows = if columns.has(FUNCTION_HOUR_ROW) { columns.i64s(FUNCTION_HOUR_ROW, rows)? } else { Vec::new() };
     let section = |(at, place): (usize, Place)| Section {
+        part,
         scope,
         profile_type: place.profile_type,
         service: services[at].clone(),

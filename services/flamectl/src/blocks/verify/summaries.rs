@@ -40,8 +40,18 @@ pub(super) async fn verify(
                     });
                 }
                 meta => {
-                    let reader = SummaryReader::open(bucket.clone(), tenant, &meta?.summary, cache.clone()).await?;
+                    let meta = meta?;
+                    let reader = SummaryReader::open(bucket.clone(), tenant, &meta.summary, cache.clone()).await?;
                     reader.verify(damages).await?;
+                    for part in &meta.parts {
+                        match SummaryReader::open_part(bucket, tenant, period, part, &cache).await {
+                            Err(fault) if fault.is_data_loss() => {
+                                let object = format!("{}/meta.json", part.folder(tenant, period));
+                                damages.push(BlockDamage { object, bytes: None, what: told(&fault) });
+                            }
+                            reader => reader?.verify(damages).await?,
+                        }
+                    }
                 }
             }
             found.insert(ulid.unix_ms());

@@ -1,0 +1,152 @@
+//! Deletes the parts that no summary names any more.
+//!
+//! A part stays while the index has its draft, or while a summary in the bucket names it. That includes the summaries that
+//! the index does not list, because a cleanup may list them again.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+
+use flamestore_block::Ulid;
+use flamestore_index::{Index, Snapshot};
+use flamestore_model::{Fault, Kind, TenantId, TimeRange};
+use flamestore_summary::{Draft, Period, SummaryInfo, SummaryMeta, draft_folder, summary_folder, summary_range};
+use futures::{StreamExt, TryStreamExt};
+use parking_lot::Mutex;
+
+use super::{BATCH_FOLDERS, Folder, PARALLEL_FOLDERS};
+use crate::run::Compactor;
+
+/// The folders of drafts that had only parts of the listed summary in the last cleanup, each with the id of that summary.
+#[derive(Default)]
+pub(crate) struct CheckedDrafts(Mutex<HashMap<TenantId, BTreeMap<Folder, Ulid>>>);
+
+/// The summaries of a tenant, by the start of their window.
+struct Summaries<'a> {
+    index: &'a Snapshot,
+    listed: BTreeMap<(Period, u64), &'a SummaryInfo>,
+    in_bucket: &'a BTreeSet<Folder>,
+}
+
+enum Checked {
+    /// The listed summary with this id names all parts of the folder.
+    Named(Ulid),
+    /// The next cleanup must look again. It tells whether deleted profiles may be left.
+    Open { is_awaited: bool },
+}
+
+impl<'a> Summaries<'a> {
+    fn new(index: &'a Snapshot, in_bucket: &'a BTreeSet<Folder>) -> Self {
+        let listed = index.all_summaries().map(|info| ((info.period, info.ulid.unix_ms()), info)).collect();
+        Summaries { index, listed, in_bucket }
+    }
+
+    fn listed(&self, folder: Folder) -> Option<&'a SummaryInfo> {
+        self.listed.get(&(folder.period, folder.ulid.unix_ms())).copied()
+    }
+
+    /// Returns whether the folder of a draft needs no check. The commit of a summary has cleaned that of its own draft.
+    fn is_in_use(&self, folder: Folder) -> bool {
+        self.index.summary_drafts.iter().any(|draft| draft.id() == folder.ulid)
+            || self.listed(folder).is_some_and(|it| it.is_divided() && Draft::id_of(it.ulid) == folder.ulid)
+    }
+
+    /// Returns the summaries that may name parts in the folder of a draft.
+    fn of_window(&self, folder: Folder) -> BTreeSet<Ulid> {
+        let start_ms = folder.ulid.unix_ms();
+        let from = |ms| Folder { ulid: Ulid::new(ms, 0), ..folder };
+        let found = self.in_bucket.range(from(start_ms)..from(start_ms + 1)).map(|it| it.ulid);
+        found.chain(self.listed(folder).filter(|info| info.is_divided()).map(|info| info.ulid)).collect()
+    }
+
+    fn has_deletion(&self, window: TimeRange) -> bool {
+        let inputs = summary_range(window);
+        self.index.deletions.iter().any(|deletion| deletion.range().overlaps(inputs))
+    }
+}
+
+impl Compactor {
+    /// `drafts` are the folders with parts, and `summaries` those of summaries. Both were listed before this call. Returns
+    /// the number of folders that may still have deleted profiles.
+    pub(super) async fn sweep_parts(
+        &self,
+        index: &Index,
+        snapshot: &Snapshot,
+        drafts: BTreeSet<Folder>,
+        summaries: &BTreeSet<Folder>,
+    ) -> Result<usize, Fault> {
+        let tenant = index.tenant();
+        let known = Summaries::new(snapshot, summaries);
+        let mut checked = self.checked_drafts.0.lock().remove(tenant).unwrap_or_default();
+        checked.retain(|folder, id| drafts.contains(folder) && known.listed(*folder).is_some_and(|it| it.ulid == *id));
+        let unknown =
+            Vec::from_iter(drafts.into_iter().filter(|it| !known.is_in_use(*it) && !checked.contains_key(it)));
+        let mut awaited = 0;
+        for batch in unknown.chunks(BATCH_FOLDERS) {
+            let abandoned_ms = self.abandoned_before_ms(tenant).await;
+            // A folder exists only after its draft. So this snapshot has the draft, or else what became of it.
+            let latest = index.latest().await?.snapshot?;
+            let summaries = Summaries::new(&latest, summaries);
+            let unused = Vec::from_iter(batch.iter().copied().filter(|folder| !summaries.is_in_use(*folder)));
+            let sweeps =
+                Vec::from_iter(unused.iter().map(|it| self.sweep_draft(tenant, *it, &summaries, abandoned_ms)));
+            let found: Vec<Checked> = futures::stream::iter(sweeps).buffered(PARALLEL_FOLDERS).try_collect().await?;
+            for (folder, found) in unused.into_iter().zip(found) {
+                match found {
+                    Checked::Named(summary) => drop(checked.insert(folder, summary)),
+                    Checked::Open { is_awaited } => awaited += usize::from(is_awaited),
+                }
+            }
+        }
+        if !checked.is_empty() {
+            self.checked_drafts.0.lock().insert(tenant.clone(), checked);
+        }
+        Ok(awaited)
+    }
+
+    async fn sweep_draft(
+        &self,
+        tenant: &TenantId,
+        draft: Folder,
+        summaries: &Summaries<'_>,
+        abandoned_ms: i64,
+    ) -> Result<Checked, Fault> {
+        let window = draft.period.window_of(draft.ulid);
+        let has_deletion = summaries.has_deletion(window);
+        // The summary may be restored from a backup.
+        if summaries.index.lost_summary(window).is_some() && !has_deletion {
+            return Ok(Checked::Open { is_awaited: false });
+        }
+        let listed = summaries.listed(draft).map(|info| info.ulid);
+        let folder = draft_folder(tenant, draft.period, draft.ulid);
+        let mut unnamed = self.folders_in(&folder).await?;
+        let mut is_named_by_others = false;
+        // The listed summary goes first.
+        let mut ids = Vec::from_iter(summaries.of_window(draft));
+        ids.sort_by_key(|id| Some(*id) != listed);
+        for id in ids {
+            let parts = match SummaryMeta::read(&self.bucket, &summary_folder(tenant, draft.period, id)).await {
+                Err(fault) if fault.kind == Kind::NotFound && Some(id) != listed => continue,
+                // It was just replaced.
+                Err(fault) if fault.kind == Kind::NotFound => return Ok(Checked::Open { is_awaited: has_deletion }),
+                // It is unknown which parts it names.
+                Err(fault) if fault.is_data_loss() => return Ok(Checked::Open { is_awaited: false }),
+                meta => meta?.parts,
+            };
+            for part in parts {
+                is_named_by_others |= unnamed.remove(&part.ulid) && Some(id) != listed;
+            }
+        }
+        let mut has_new_parts = false;
+        for id in unnamed {
+            let part = format!("{folder}/{id}");
+            match self.last_written_in(&part).await? {
+                Some(ms) if ms >= abandoned_ms => has_new_parts = true,
+                _ => self.delete_folder(&part, || {}).await?,
+            }
+        }
+        self.bucket.remove_folder(&folder).await;
+        Ok(match listed {
+            Some(listed) if !has_new_parts && !is_named_by_others => Checked::Named(listed),
+            _ => Checked::Open { is_awaited: has_new_parts && has_deletion },
+        })
+    }
+}
