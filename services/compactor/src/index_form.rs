@@ -1,10 +1,12 @@
 //! Chooses the stored form of an index: brief entries for a large tenant, and manifests for its settled days.
 
-use flamestore_index::{Index, Snapshot, View};
+use flamestore_index::{Index, PartsOfSummaries, Snapshot, View};
 use flamestore_model::Fault;
-use flamestore_summary::Period;
+use flamestore_summary::{Period, SummaryInfo};
+use futures::StreamExt;
 
 use crate::run::Compactor;
+use crate::sweep::PARALLEL_FOLDERS;
 
 /// Number of services, summed over all blocks, from which an index is brief. They take about 3 MB of JSON.
 const MAX_DATASETS: usize = 4096;
@@ -53,7 +55,9 @@ impl Compactor {
         };
         let today = Period::Day.around(self.clock.now_nanos());
         let open_from_nanos = today.from_nanos.saturating_add((1 - rules.open_days) * Period::Day.nanos());
-        if can_all_read && snapshot.entries_to_settle(open_from_nanos) >= rules.min_entries {
+        // SQL finds the parts of a day in the list of ids, which only such an index has.
+        let lacks_list = snapshot.open_from_nanos.is_none() && divided_days(snapshot).next().is_some();
+        if can_all_read && (lacks_list || snapshot.entries_to_settle(open_from_nanos) >= rules.min_entries) {
             Some(open_from_nanos)
         } else {
             snapshot.open_from_nanos
@@ -65,7 +69,7 @@ impl Compactor {
         if self.needs_conversion(&view.snapshot) {
             self.convert_index(index, view).await
         } else if view.snapshot.open_from_nanos.is_some() {
-            index.publish_live_ids(&view.snapshot).await
+            Box::pin(self.publish_live_ids(index, &view.snapshot)).await
         } else {
             Ok(())
         }
@@ -100,8 +104,28 @@ impl Compactor {
             }
             (Some(_), Some(_)) => {}
         }
-        index.publish_live_ids(&converted).await
+        Box::pin(self.publish_live_ids(index, &converted)).await
     }
+
+    /// A day whose parts cannot be found stays in the list, so that SQL fails and does not omit it.
+    async fn publish_live_ids(&self, index: &Index, snapshot: &Snapshot) -> Result<(), Fault> {
+        let store = self.parts.reads.summaries(index.tenant());
+        let days = Vec::from_iter(divided_days(snapshot));
+        let reads = Vec::from_iter(days.iter().map(|day| store.parts(day)));
+        let found: Vec<_> = futures::stream::iter(reads).buffered(PARALLEL_FOLDERS).collect().await;
+        let mut divided = PartsOfSummaries::new();
+        for (day, parts) in days.into_iter().zip(found) {
+            match parts {
+                Err(fault) if fault.is_data_loss() => {}
+                parts => drop(divided.insert(day.ulid, parts?)),
+            }
+        }
+        index.publish_live_ids(snapshot, &divided).await
+    }
+}
+
+fn divided_days(snapshot: &Snapshot) -> impl Iterator<Item = &SummaryInfo> {
+    snapshot.summaries.iter().filter(|info| info.period == Period::Day && info.is_divided())
 }
 
 fn needs_brief_entries(snapshot: &Snapshot) -> bool {

@@ -14,9 +14,9 @@ use futures::{StreamExt, TryStreamExt};
 
 use crate::run::Compactor;
 use crate::summaries::Ages;
+use crate::sweep::PARALLEL_FOLDERS;
 pub(crate) use parts::CheckedDrafts;
 
-const PARALLEL_FOLDERS: usize = 16;
 /// Number of folders that are deleted after one read of the index.
 const BATCH_FOLDERS: usize = 256;
 

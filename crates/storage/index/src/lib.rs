@@ -43,6 +43,7 @@ pub use deletion::{DeletedHistory, Deletion};
 pub use excerpt::{Excerpt, Need};
 pub use hidden::hidden;
 pub use history::hours_of;
+pub use live_ids::PartsOfSummaries;
 pub use local::LocalStore;
 pub use losses::{Loss, LostPart};
 pub use manifest::ManifestCache;

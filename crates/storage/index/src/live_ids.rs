@@ -3,9 +3,12 @@
 //!
 //! It may be older than the index. Its blocks exist until it is replaced, and a reader adds the blocks that were flushed since.
 
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
 use flamestore_block::Ulid;
 use flamestore_model::Fault;
-use flamestore_summary::SummaryInfo;
+use flamestore_summary::{Part, Period, SUMMARY_VERSION, SummaryInfo};
 use serde::Serialize;
 
 use crate::encoding::encode;
@@ -19,7 +22,33 @@ struct LiveIds<'a> {
     seq: u64,
     blocks: Vec<Id>,
     dead: Vec<Id>,
-    summaries: &'a [SummaryInfo],
+    summaries: Vec<Summary<'a>>,
+}
+
+/// An entry whose `ulid` is a folder with files, below that of its period.
+#[derive(Serialize)]
+#[serde(untagged)]
+enum Summary<'a> {
+    Listed(&'a SummaryInfo),
+    Part { version: u32, ulid: String, period: Period },
+}
+
+/// The parts of divided summaries, by their ids.
+pub type PartsOfSummaries = BTreeMap<Ulid, Arc<[Part]>>;
+
+fn summaries<'a>(snapshot: &'a Snapshot, divided: &PartsOfSummaries) -> Vec<Summary<'a>> {
+    let mut entries = Vec::new();
+    for info in &snapshot.summaries {
+        let Some(parts) = divided.get(&info.ulid) else {
+            entries.push(Summary::Listed(info));
+            continue;
+        };
+        for part in parts.iter() {
+            let ulid = format!("parts/{}/{}", part.draft, part.ulid);
+            entries.push(Summary::Part { version: SUMMARY_VERSION, ulid, period: info.period });
+        }
+    }
+    entries
 }
 
 #[derive(Serialize)]
@@ -33,8 +62,8 @@ impl Index {
     }
 
     /// Writes the list of ids for a snapshot of version 4, and deletes the outdated lists. Call this before deleting the dead
-    /// blocks of the snapshot.
-    pub async fn publish_live_ids(&self, snapshot: &Snapshot) -> Result<(), Fault> {
+    /// blocks of the snapshot. The list has the parts of the `divided` summaries in their place.
+    pub async fn publish_live_ids(&self, snapshot: &Snapshot, divided: &PartsOfSummaries) -> Result<(), Fault> {
         let objects = self.bucket().list_files(&self.folder()).await?;
         let numbers =
             objects.iter().filter_map(|it| it.name().strip_prefix(PREFIX)?.strip_suffix(SUFFIX)?.parse().ok());
@@ -44,7 +73,7 @@ impl Index {
                 seq: snapshot.seq,
                 blocks: snapshot.blocks.iter().map(|meta| Id { ulid: meta.ulid }).collect(),
                 dead: snapshot.dead.iter().map(|dead| Id { ulid: dead.ulid }).collect(),
-                summaries: &snapshot.summaries,
+                summaries: summaries(snapshot, divided),
             };
             self.bucket().put(&self.live_ids_key(snapshot.seq), encode(&ids)?.into()).await?;
         }

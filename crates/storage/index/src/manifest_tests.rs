@@ -351,7 +351,7 @@ async fn an_ingester_and_a_plan_list_no_blocks_of_the_history() {
 #[tokio::test]
 async fn an_index_without_open_days_has_version_3_again_and_no_list_of_ids() {
     let f = Fixture::with(history(10)).await;
-    f.index().publish_live_ids(&f.whole().await).await.unwrap();
+    f.index().publish_live_ids(&f.whole().await, &Default::default()).await.unwrap();
     let last = f.names_in("t/index").await.pop_last().unwrap();
     let ids: serde_json::Value =
         crate::encoding::decode(&f.bucket.get(&format!("t/index/{last}")).await.unwrap()).unwrap();
@@ -359,7 +359,7 @@ async fn an_index_without_open_days_has_version_3_again_and_no_list_of_ids() {
     assert_eq!((ids["seq"].as_u64(), lengths), (Some(1), [66, 55]));
 
     let joined = f.edit(|snapshot| snapshot.open_from_nanos = None).await;
-    f.index().publish_live_ids(&joined).await.unwrap();
+    f.index().publish_live_ids(&joined, &Default::default()).await.unwrap();
     let last = f.names_in("t/index").await.pop_last().unwrap();
     let stored = f.bucket.get(&format!("t/index/{last}")).await.unwrap();
     assert!(zstd::decode_all(&stored[..]).unwrap().starts_with(br#"{"version":3,"seq":2,"#));

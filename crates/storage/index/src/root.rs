@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use flamestore_block::{Hidden, Origin, Ulid};
 use flamestore_model::Hole;
+use flamestore_summary::Draft;
 
 use crate::deletion::Deletion;
 use crate::losses::Loss;
@@ -88,6 +89,10 @@ impl Root {
 
     pub fn holes(&self) -> &[Hole] {
         &self.open.holes
+    }
+
+    pub fn summary_drafts(&self) -> &[Draft] {
+        &self.open.summary_drafts
     }
 
     pub fn deletions(&self) -> &[Deletion] {

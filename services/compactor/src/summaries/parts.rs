@@ -22,7 +22,7 @@ use super::{Progress, Run};
 /// The last bits of the id of a part are the index of its range in the draft.
 const NUMBER_MASK: u128 = (1 << 24) - 1;
 /// A job reads the index again if its snapshot is older. It then gets the merged blocks, which are cheaper to read.
-const MAX_SNAPSHOT_AGE: Duration = Duration::from_secs(10);
+const MAX_SNAPSHOT_AGE: Duration = Duration::from_secs(60);
 /// Number of `meta.json` objects that are read concurrently.
 const PARALLEL_METAS: usize = 16;
 

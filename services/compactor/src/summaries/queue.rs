@@ -178,7 +178,7 @@ impl Compactor {
         let index = self.admin.index(tenant);
         let view = match view {
             Some(view) => *view,
-            None => self.admin.view(&index).await.inspect_err(report)?,
+            None => self.admin.view_for_plans(&index).await.inspect_err(report)?,
         };
         let needs_recent = scope == Scope::Due && self.is_large(&view);
         let mut run = Run::new(self, &index, view, self.config.compaction_interval / 2);

@@ -12,6 +12,7 @@ use flamestore_summary::{ListedSummary, Part, Period, SummaryInfo, SummaryStore,
 
 use super::day::gets_details;
 use super::{Run, Wanted};
+use crate::index_form::Members;
 
 /// A service with more samples counts as several.
 const SAMPLES_PER_HOUR: f64 = 2_000_000.0;
@@ -28,6 +29,11 @@ impl Run<'_> {
             return Ok(None);
         }
         let earlier = self.listed(wanted.window);
+        // Version 0.7 cannot read parts.
+        let is_divided = earlier.as_ref().is_some_and(|earlier| earlier.info.is_divided());
+        if !is_divided && (self.compactor.parts.members)() == Members::WithOld {
+            return Ok(None);
+        }
         let outdated = match (wanted.period, &earlier) {
             (Period::Day, _) => Box::pin(self.outdated_of_day(wanted.window, earlier.as_ref())).await?,
             (_, Some(hour)) => Box::pin(self.outdated_of_hour(hour, wanted.damaged.as_ref())).await?,

@@ -45,8 +45,10 @@ impl Compactor {
     /// Joins the work on divided summaries. If `checks` is set, it also starts those of five minutes that are due.
     async fn watch(&self, tenant: &TenantId, checks: bool) {
         // The next compaction run reports an index that cannot be read.
-        let latest = self.admin.index(tenant).latest().await.and_then(|latest| latest.snapshot);
-        let mut drafts = latest.map(|snapshot| snapshot.summary_drafts).unwrap_or_default();
+        let mut drafts = match self.admin.index(tenant).latest_root().await {
+            Ok(Ok(root)) => root.summary_drafts().to_vec(),
+            _ => Vec::new(),
+        };
         drafts.retain(|draft| draft.summary.is_divided());
         if !drafts.iter().all(is_recent) {
             self.summary_queue.push(tenant, Scope::Started, None);
@@ -77,7 +79,7 @@ impl Compactor {
         let tenant = index.tenant();
         // The lock also keeps a compaction run and a check apart, which a lease of this process would not.
         let mut large_tenants = self.large_tenants.lock().await;
-        let view = self.admin.view(index).await?;
+        let view = self.admin.view_for_plans(index).await?;
         if !self.is_large(&view) {
             large_tenants.remove(tenant);
             return Ok(());

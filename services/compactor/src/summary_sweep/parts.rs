@@ -12,8 +12,9 @@ use flamestore_summary::{Draft, Period, SummaryInfo, SummaryMeta, draft_folder, 
 use futures::{StreamExt, TryStreamExt};
 use parking_lot::Mutex;
 
-use super::{BATCH_FOLDERS, Folder, PARALLEL_FOLDERS};
+use super::{BATCH_FOLDERS, Folder};
 use crate::run::Compactor;
+use crate::sweep::PARALLEL_FOLDERS;
 
 /// The folders of drafts that had only parts of the listed summary in the last cleanup, each with the id of that summary.
 #[derive(Default)]

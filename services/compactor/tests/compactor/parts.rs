@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::sync::atomic::Ordering::SeqCst;
 use std::time::Duration;
 
-use flamestore_compactor::CompactorConfig;
+use flamestore_compactor::{CompactorConfig, Members};
 use flamestore_model::{HoleCause, Missing};
 use flamestore_summary::{Period, SummaryMeta, summary_folder};
 use futures::TryStreamExt;
@@ -163,6 +163,22 @@ fn a_tenant_that_fits_into_one_part_has_whole_summaries() {
         let index = tenant.index().await;
         assert!(index.summaries.iter().all(|info| info.version == 4) && index.summary_drafts.is_empty());
         assert_eq!(stored_parts(&tenant.world).await, BTreeSet::new());
+    });
+}
+
+#[test]
+fn summaries_are_divided_only_when_no_member_runs_0_7() {
+    runtime().block_on(async {
+        let mut tenant = Tenant::start(11, divided).await;
+        *tenant.world.setup.members.lock() = Members::WithOld;
+        tenant.send(0..3, 4..5).await;
+        tenant.pass(40).await;
+        assert_eq!(stored_parts(&tenant.world).await, BTreeSet::new());
+        *tenant.world.setup.members.lock() = Members::Current;
+        tenant.send([1], 4..5).await;
+        tenant.pass(40).await;
+        assert_eq!(versions_of_days(&tenant.world).await, [5]);
+        tenant.assert_whole().await;
     });
 }
 
