@@ -27,7 +27,8 @@ impl Snapshot {
 
     /// Lists a summary with the changes that its draft has collected. Returns the one that it replaces.
     pub fn finish_draft(&mut self, mut new: SummaryInfo) -> Option<SummaryInfo> {
-        for draft in self.summary_drafts.extract_if(.., |draft| draft.id() == Draft::id_of(new.ulid)) {
+        let id = Draft::id_of(new.ulid);
+        for draft in self.summary_drafts.extract_if(.., |draft| draft.id() == id) {
             new.add_changes(&draft.summary);
             if !draft.summary.is_unchanged() {
                 new.failure.iter_mut().for_each(|failure| failure.tried_ms = None);
