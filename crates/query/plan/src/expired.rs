@@ -167,6 +167,9 @@ async fn has_expired(summary: &FoundSummary, selects: &[Select], tenant: &Tenant
     let expired = before(profiles_from(summary, tenant));
     let selects: Vec<&Select> = selects.iter().filter(|select| !select.range.cut(expired).is_empty()).collect();
     let Some(files) = summary.files.as_ref().filter(|_| !selects.is_empty()) else { return false };
+    let service =
+        selects[0].selector.service().filter(|it| selects.iter().all(|other| other.selector.service() == Some(*it)));
+    let files = service.map_or_else(|| files.clone(), |service| files.part_of(service));
     let Ok(sections) = files.sections().await else { return true };
     let gone = |section: &Section| if summary.backfilled.contains(&*section.service) { hidden } else { expired };
     selects.iter().any(|select| sections.iter().any(|it| may_match(it, select, select.range.cut(gone(it)))))

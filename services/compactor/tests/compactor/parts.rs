@@ -13,7 +13,7 @@ use futures::TryStreamExt;
 
 use crate::summaries::{
     HOUR_MS, INTERVAL_MS, MINUTE_MS, START_MS, assert_same, blocks_read, compare, costs, filled, maintain, profile,
-    push, run, set_limits,
+    push, quantities, run, set_limits,
 };
 use crate::support::{TYPE, World, runtime, tenant_of};
 use crate::tenant::{DAY_MS, Tenant, divided, usual};
@@ -192,8 +192,13 @@ fn a_query_for_one_service_reads_only_its_parts() {
             tenant.damage(&format!("{folder}/meta.json")).await;
         }
         tenant.restart().await;
-        let (found, missing) = tenant.found("{service_name=\"svc-1\"}").await;
-        assert!(found["svc-1"] == 4 && missing.is_complete(), "{found:?} {missing}");
+        // A range with the tenant's first hour also looks for the first profile of any service.
+        let range = [START_MS + 5 * HOUR_MS, START_MS + DAY_MS];
+        let answer =
+            run(&tenant.world, quantities(TYPE, "{service_name=\"svc-1\"}", range, Default::default()), true).await;
+        assert!(answer.value["Quantities"]["total"]["summary"]["profiles"] == 2 && !answer.is_partial());
+        let of_pod = quantities(TYPE, "{service_name=\"svc-1\",pod=\"p7\"}", range, Default::default());
+        assert!(!run(&tenant.world, of_pod, true).await.is_partial());
         assert_eq!(*tenant.world.events.corrupt.lock(), [""; 0]);
         assert!(tenant.found("{}").await.1.lacks_data());
     });
@@ -250,7 +255,7 @@ fn a_deletion_reaches_every_part_and_writes_no_other() {
         tenant.send(1..5, 4..6).await;
         tenant.expire().await;
         let before = named_parts(&tenant.world).await;
-        tenant.delete("{team=\"t1\"}", 0..24).await;
+        tenant.delete("{service_name=~\"svc-.*\",team=\"t1\"}", 0..24).await;
         for service in ["svc-1", "svc-3"] {
             tenant.sent.remove(service);
         }

@@ -193,7 +193,7 @@ fn four_compactors_write_a_quarter_of_the_parts_each() {
             let barrier = barrier.clone();
             let wait = move || {
                 let barrier = barrier.clone();
-                async move { drop(barrier.wait().await) }.boxed()
+                async move { _ = barrier.wait().await }.boxed()
             };
             let compactor = other_compactor(&world, &format!("compactor-{number}"), &events[number], wait);
             let index = compactor.admin.index(&tenant_of(0));
