@@ -111,32 +111,6 @@ impl Admin {
         }
     }
 
-    /// Returns the index with the blocks that this process has flushed since. Unlike [`Admin::view`], it lists the folders of the
-    /// blocks only if the index is damaged or does not exist.
-    pub(crate) async fn snapshot(&self, tenant: &TenantId) -> Result<Snapshot, Fault> {
-        let index = self.index(tenant);
-        let mut flushed = self.local_blocks(tenant);
-        let mut snapshot = match index.latest().await?.snapshot {
-            Ok(snapshot) if snapshot.seq > 0 => snapshot,
-            _ => return Ok(self.view(&index).await?.snapshot),
-        };
-        flushed.retain(|id| snapshot.block(*id).is_none() && !snapshot.is_dead(*id));
-        let index = &index;
-        let read = |id: Ulid| async move {
-            match index.read_meta(id).await {
-                Err(fault) if fault.is_data_loss() => Ok(None),
-                read => read,
-            }
-        };
-        let metas: Vec<Option<Meta>> = futures::stream::iter(flushed)
-            .map(read)
-            .buffered(self.config.max_parallel_metas.max(1))
-            .try_collect()
-            .await?;
-        snapshot.list_new(metas.iter().flatten().filter(|meta| meta.level == 0));
-        Ok(snapshot)
-    }
-
     /// Changes the index and passes the new snapshot to the local store.
     pub async fn edit(
         &self,

@@ -93,9 +93,10 @@ impl Admin {
     /// Without a limit, it lists the bucket and returns all blocks by id. With one, it returns the newest blocks of the index,
     /// and reads the `meta.json` of only those. Both include blocks with missing objects.
     pub async fn list_blocks(&self, tenant: &TenantId, limit: Option<usize>) -> Result<BlockList, Fault> {
+        let index = self.index(tenant);
         let mut snapshot = match limit {
-            Some(_) => self.snapshot(tenant).await?,
-            None => self.view(&self.index(tenant)).await?.snapshot,
+            Some(_) => self.view_for_plans(&index).await?.snapshot,
+            None => self.view(&index).await?.snapshot,
         };
         let mut blocks = std::mem::take(&mut snapshot.blocks);
         let total = BlockTotals {

@@ -227,7 +227,7 @@ impl Admin {
     }
 
     async fn retention_plan(&self, tenant: &TenantId) -> Result<Plan, Fault> {
-        let snapshot = self.snapshot(tenant).await?;
+        let snapshot = self.view_for_plans(&self.index(tenant)).await?.snapshot;
         let limits = self.parts.overrides.of(tenant);
         let rules = self.rules(&limits);
         let now_ms = self.parts.clock.now_millis();

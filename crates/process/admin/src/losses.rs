@@ -71,8 +71,8 @@ impl LossRow {
 }
 
 pub(crate) async fn list(State(admin): State<Arc<Admin>>, tenants: Tenants) -> Response {
-    match async { admin.snapshot(tenants.single()?).await }.await {
-        Ok(snapshot) => Json(Losses::of(&snapshot)).into_response(),
+    match async { admin.view_for_plans(&admin.index(tenants.single()?)).await }.await {
+        Ok(view) => Json(Losses::of(&view.snapshot)).into_response(),
         Err(fault) => plain_response(fault).into_response(),
     }
 }

@@ -89,8 +89,10 @@ async fn edit(world: &World, mut change: impl FnMut(&mut Snapshot)) {
 
 async fn with_objects(blocks: usize, files: &[&str]) -> World {
     let world = World::new(1, Arc::default()).await;
+    // The bucket of the world adds up all objects for each put.
+    let bucket = Bucket::new(world.setup.disk.store(), "").unwrap();
     for key in (0..blocks).flat_map(|number| files.iter().map(move |file| block(number).key(file))) {
-        world.bucket.put(&key, "".into()).await.unwrap();
+        bucket.put(&key, "".into()).await.unwrap();
     }
     world
 }
@@ -234,7 +236,11 @@ async fn a_lease_is_read_only_once() {
 async fn a_limited_list_opens_only_the_newest_blocks_and_counts_all() {
     let mut world = filled(|_| {}).await;
     world.compactor().clean_all().await.unwrap();
-    edit(&world, |snapshot| snapshot.set_brief(true)).await;
+    let make_large = |snapshot: &mut Snapshot| {
+        snapshot.set_brief(true);
+        snapshot.open_from_nanos = Some(0);
+    };
+    edit(&world, make_large).await;
     // The index does not list this flush yet.
     let now = world.clock.now_nanos();
     world.push_one(0, 9, 0, 0, now, flamestore_model::ProfileId::v7(0, 901 << 64), 77).await;
