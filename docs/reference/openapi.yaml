@@ -2606,7 +2606,7 @@ components:
       description: "Each figure is a part of the former cost of an instance. The four parts add up to `change`."
       required: [change, function, runtime, otherFunctions, rest]
       properties:
-        atEqualLoad: { type: number, description: "The change of the whole cost at equal load, with the savings in other functions. It comes from counts of requests if the traffic is equal, and otherwise from the unchanged stacks. Missing if only some instances of a version have the cause." }
+        atEqualLoad: { type: number, description: "The change of the whole cost at equal load, with the savings in other functions. It comes from counts of requests if the traffic is equal, and otherwise from the unchanged stacks. Missing if only some instances of a version have the cause. A finding about `(all functions)` has it only if its growth is spread over many functions, while others have kept their cost." }
         change: { type: number, description: "The change of the rate of an instance, or of the amount of a short run." }
         function: { type: number, description: "The growth of the function beyond the load." }
         isOfAllInstances: { type: boolean, description: "Another number of instances has the same load, so the figures are those of all instances together." }
@@ -2681,7 +2681,7 @@ components:
         alertLabels: { type: object, additionalProperties: { type: string }, description: "The groups of `limits.deployment_labels` and the labels of `limits.alert_labels` that have one value in its profiles." }
         allocations: { type: number, description: "The part that `function` adds to the allocated bytes, if that explains `runtimeWork`." }
         baseline: { $ref: "#/components/schemas/QueryWindow", description: "`baseline` and `comparison` are the two sides for `/api/v1/compare`." }
-        before: { $ref: "#/components/schemas/ShareEstimate", description: "The share in the baseline. It includes the work that the function has replaced." }
+        before: { $ref: "#/components/schemas/ShareEstimate", description: "The share in the baseline. It includes the work that the function has replaced. If a larger cause would hide its rise, both shares are those of the service without that cause." }
         call: { type: string, description: "The function of a library that the own code calls, if it has most of the change." }
         caller: { type: string, description: "The nearest own code that calls the function, unless that is own code itself." }
         callerFile: { type: string, description: "The same for `caller`." }
@@ -2806,11 +2806,13 @@ components:
       properties:
         container: { type: string }
         cost: { type: number, description: "The cost of one of several deployments in the last minutes of the range, in the unit of the cost of a finding." }
+        deployAgeMs: { type: integer, format: int64, description: "The time for which the latest deploy or restart has run, if it still does and is no rollback." }
         deployment: { $ref: "#/components/schemas/Deployment" }
         profileType: { type: string }
         reason: { type: string, description: "The reason for the status. With `examined`, it is a limit of the search, if there is one." }
         service: { type: string }
         status: { $ref: "#/components/schemas/CheckStatus" }
+        sufficiency: { $ref: "#/components/schemas/Sufficiency", description: "The data that is lacking, if the status is `insufficient` for that reason." }
         traffic: { type: string, description: "The changes that [counts of requests](findings.md#counts-of-requests) show to be traffic, in words." }
         workload: { type: string }
     ShareEstimate:
@@ -2904,6 +2906,10 @@ components:
         startMs: { type: integer, format: int64, description: "The start of the first profile. Samples have no times of their own." }
         traceId: { type: string }
         value: { type: integer, format: int64, description: "The plain sum of the samples." }
+    Sufficiency:
+      type: string
+      enum: [enough, no-data, too-few-samples, too-short, young-deploy, idle-deploy]
+      description: "Whether the absence of regressions means something. `too-short`: There is no baseline yet. `young-deploy`: The instances of the latest deploy or restart have not run long enough. `idle-deploy`: They have run long enough, but have too few samples."
     Topic:
       type: string
       enum: [slower, leak, lock, waiting, allocations]
@@ -2919,7 +2925,7 @@ components:
         alertLabels: { type: object, additionalProperties: { type: string }, description: "The groups of `limits.deployment_labels` and the labels of `limits.alert_labels` that have one value in its profiles." }
         allocations: { type: number, description: "The part that `function` adds to the allocated bytes, if that explains `runtimeWork`." }
         baseline: { $ref: "#/components/schemas/QueryWindow", description: "`baseline` and `comparison` are the two sides for `/api/v1/compare`." }
-        before: { $ref: "#/components/schemas/ShareEstimate", description: "The share in the baseline. It includes the work that the function has replaced." }
+        before: { $ref: "#/components/schemas/ShareEstimate", description: "The share in the baseline. It includes the work that the function has replaced. If a larger cause would hide its rise, both shares are those of the service without that cause." }
         call: { type: string, description: "The function of a library that the own code calls, if it has most of the change." }
         caller: { type: string, description: "The nearest own code that calls the function, unless that is own code itself." }
         callerFile: { type: string, description: "The same for `caller`." }

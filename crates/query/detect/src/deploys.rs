@@ -178,7 +178,7 @@ pub(crate) async fn regressions<H: History>(
     reader: &mut Reader<'_, H>,
     fleet: &Fleet,
     grid: &Grid,
-    Deploys { compared: deploys, warm_ups, .. }: &Deploys,
+    deploys: &[Deploy],
 ) -> Result<Vec<Finding>, H::Error> {
     let mut found: Vec<Finding> = Vec::new();
     for (index, deploy) in deploys.iter().enumerate() {
@@ -190,8 +190,7 @@ pub(crate) async fn regressions<H: History>(
             if !was_reported && is_restored_by_rollback(reader, fleet, deploy, suspect).await? {
                 continue;
             }
-            let timeline = warm_ups.remove_from(grid.timeline(suspect.portion()));
-            found.extend(duration::finding(reader, fleet, timeline, deploy, &deploys[index + 1..], suspect).await?);
+            found.extend(duration::finding(reader, fleet, grid, deploy, &deploys[index + 1..], suspect).await?);
         }
     }
     Ok(found)

@@ -172,17 +172,18 @@ async fn of_shares<H: History>(
     if !may_have_deploy && fleet.whole.until_ms - fleet.whole.from_ms < steps::MIN_AGE_MS {
         return Ok(Detection::of(Vec::new(), Sufficiency::TooShort));
     }
-    let grid = Grid::read(reader, fleet).await?;
+    let mut grid = Grid::read(reader, fleet).await?;
     let windows = Windows::new(fleet, &grid);
     let deploys = deploys::compare(reader, windows, &grid).await?;
-    let mut found = deploys::regressions(reader, fleet, &grid, &deploys).await?;
-    let steps = steps::find(reader, windows, &grid, &deploys).await?;
-    found.extend(steps.lasting);
     let sufficiency = match sufficiency_of_shares(fleet, &grid, &deploys.compared) {
         Sufficiency::Enough if deploys.has_young => Sufficiency::YoungDeploy,
         Sufficiency::Enough if deploys.running.is_some_and(|deploy| deploy.lacks_samples) => Sufficiency::IdleDeploy,
         other => other,
     };
+    grid.remove_cells(|scope| deploys.warm_ups.dominate(scope));
+    let mut found = deploys::regressions(reader, fleet, &grid, &deploys.compared).await?;
+    let steps = steps::find(reader, windows, &grid, &deploys).await?;
+    found.extend(steps.lasting);
     let deploy_age_ms = deploys.running.map(|deploy| deploy.age_ms);
     let mut detection = Detection { young: steps.young, deploy_age_ms, ..Detection::of(Vec::new(), sufficiency) };
     match episodes_and_creeps(reader, fleet, &grid, &deploys.warm_ups, from_ms, &found).await {

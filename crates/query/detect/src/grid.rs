@@ -71,6 +71,16 @@ impl Grid {
         Ok(Grid { step_ms, cells, mixes, costs })
     }
 
+    pub(crate) fn remove_cells(&mut self, is_removed: impl Fn(&HistoryScope) -> bool) {
+        for at in (0..self.cells.len()).rev() {
+            if is_removed(&self.cells[at].scope) {
+                self.cells.remove(at);
+                self.mixes.remove(at);
+                self.costs.remove(at);
+            }
+        }
+    }
+
     /// Returns the keys that reach a share in some cell.
     pub(crate) fn keys(&self, min_share: f64) -> BTreeSet<Key> {
         let all = self.cells.iter().flat_map(|cell| cell.shares.iter());

@@ -254,7 +254,7 @@ async fn time_of_end<H: History>(
     since_ms: i64,
     suspect: &Suspect,
 ) -> Result<Option<i64>, H::Error> {
-    let timeline = warm_ups.remove_from(grid.timeline(suspect.portion()));
+    let timeline = grid.timeline(suspect.portion());
     let end_of_data_ms = fleet.whole.until_ms;
     if let Some(scope) = recovery(&timeline.during(since_ms + timeline.step_ms / 2, end_of_data_ms), suspect) {
         let scope = scope.during(scope.from_ms.max(since_ms), scope.until_ms);

@@ -776,6 +776,7 @@ export interface MeasuredChange {
   /**
    * The change of the whole cost at equal load, with the savings in other functions. It comes from counts of requests if the
    * traffic is equal, and otherwise from the unchanged stacks. Missing if only some instances of a version have the cause.
+   * A finding about `(all functions)` has it only if its growth is spread over many functions, while others have kept their cost.
    */
   atEqualLoad?: number;
   /** The change of the rate of an instance, or of the amount of a short run. */
@@ -878,7 +879,10 @@ export interface Regression {
   allocations?: number;
   /** `baseline` and `comparison` are the two sides for `/api/v1/compare`. */
   baseline: QueryWindow;
-  /** The share in the baseline. It includes the work that the function has replaced. */
+  /**
+   * The share in the baseline. It includes the work that the function has replaced. If a larger cause would hide its rise,
+   * both shares are those of the service without that cause.
+   */
   before: ShareEstimate;
   /** The function of a library that the own code calls, if it has most of the change. */
   call?: string;
@@ -1103,12 +1107,16 @@ export interface ServiceCheck {
   container?: string;
   /** The cost of one of several deployments in the last minutes of the range, in the unit of the cost of a finding. */
   cost?: number;
+  /** The time for which the latest deploy or restart has run, if it still does and is no rollback. */
+  deployAgeMs?: number;
   deployment?: Deployment;
   profileType: string;
   /** The reason for the status. With `examined`, it is a limit of the search, if there is one. */
   reason?: string;
   service: string;
   status: CheckStatus;
+  /** The data that is lacking, if the status is `insufficient` for that reason. */
+  sufficiency?: Sufficiency;
   /** The changes that [counts of requests](findings.md#counts-of-requests) show to be traffic, in words. */
   traffic?: string;
   workload?: string;
@@ -1237,6 +1245,14 @@ export interface SpanRow {
   value: number;
 }
 
+/**
+ * Whether the absence of regressions means something.
+ * `too-short`: There is no baseline yet.
+ * `young-deploy`: The instances of the latest deploy or restart have not run long enough.
+ * `idle-deploy`: They have run long enough, but have too few samples.
+ */
+export type Sufficiency = 'enough' | 'no-data' | 'too-few-samples' | 'too-short' | 'young-deploy' | 'idle-deploy';
+
 export type Topic = 'slower' | 'leak' | 'lock' | 'waiting' | 'allocations';
 
 /** A finding of the continuous evaluation. */
@@ -1253,7 +1269,10 @@ export interface TrackedRegression {
   allocations?: number;
   /** `baseline` and `comparison` are the two sides for `/api/v1/compare`. */
   baseline: QueryWindow;
-  /** The share in the baseline. It includes the work that the function has replaced. */
+  /**
+   * The share in the baseline. It includes the work that the function has replaced. If a larger cause would hide its rise,
+   * both shares are those of the service without that cause.
+   */
   before: ShareEstimate;
   /** The function of a library that the own code calls, if it has most of the change. */
   call?: string;

@@ -52,19 +52,36 @@ impl Proposal<'_> {
     /// Returns the significant hypotheses of all five sources.
     pub(super) fn hypotheses(&self) -> Vec<Hypothesis> {
         let mut kept: Vec<Hypothesis> = Vec::new();
+        let mut counted = BTreeSet::new();
         for mut hypothesis in self.of_causes().chain(self.of_grown_functions()).chain(self.of_rewritten_functions()) {
             if !hypothesis.is_fallback {
                 self.measure_beside_larger_causes(&mut hypothesis, &kept);
             }
             let Some(hypothesis) = self.if_certain(hypothesis) else { continue };
-            if hypothesis.is_fallback || !kept.iter().any(|other| self.are_nested(&hypothesis, other)) {
-                kept.push(hypothesis);
+            match kept.iter_mut().find(|other| !hypothesis.is_fallback && self.are_nested(&hypothesis, other)) {
+                // The new part of a cause has its name, and is in its change already.
+                Some(larger) if counted.insert(hypothesis.names.after.clone()) => self.add_nested(larger, &hypothesis),
+                Some(_) => {}
+                None => {
+                    counted.insert(hypothesis.names.after.clone());
+                    kept.push(hypothesis);
+                }
             }
         }
         kept.extend(self.rest_of_fallback(&kept));
         kept.extend(self.largest_other_place(&kept));
-        self.debug(&kept); // DEBUG
         kept
+    }
+
+    /// Adds the change of a smaller cause to that of a function that contains it, as far as the whole function has grown.
+    fn add_nested(&self, outer: &mut Hypothesis, inner: &Hypothesis) {
+        let of_function = self.change_of(&outer.function_keys) - outer.replaced;
+        let change = of_function.min(outer.suspect.change + inner.suspect.change);
+        if change > outer.suspect.change && self.lies_within(inner, outer) {
+            outer.suspect.part *= change / outer.suspect.change;
+            outer.suspect.change = change;
+            outer.function_change = outer.function_change.max(change);
+        }
     }
 
     /// Returns a hypothesis whose share has risen beyond the variation over time and the scatter.
@@ -139,11 +156,11 @@ impl Proposal<'_> {
             return None;
         }
         let replaced: f64 = causes.iter().map(|cause| cause.replaced).sum();
-        let explained = Vec::from_iter(causes.iter().flat_map(|cause| &cause.suspect.keys).copied());
+        let explained = Vec::from_iter(causes.iter().flat_map(|cause| &cause.function_keys).copied());
         let unexplained = self.trees.map(|tree| FunctionShares::without(tree, &explained, 1.0));
         fallbacks.into_iter().filter(|fallback| !is_of_runtime(&fallback.suspect.function)).find_map(|fallback| {
             let outside = self.added_by(unexplained.as_ref().map(|side| side.value(&fallback.suspect.keys)));
-            // The stacks of a cause can include those of a smaller one that was dropped as nested.
+            // The function of a cause can have more growth than the cause.
             let change = outside.max(fallback.suspect.change - of_causes - replaced).min(fallback.suspect.change);
             let rest = fallback.as_cause_of(change);
             let is_large = change >= SMALL_CHANGE.max(MIN_PART_OF_INCREASE * (change + of_causes));
@@ -301,9 +318,11 @@ impl Proposal<'_> {
 
     /// Returns whether most stacks of one hypothesis lie within the function of the other. They are then one cause.
     fn are_nested(&self, a: &Hypothesis, b: &Hypothesis) -> bool {
-        let a_outside = self.part_outside(&a.suspect.keys, &b.function_keys);
-        let b_outside = self.part_outside(&b.suspect.keys, &a.function_keys);
-        a_outside.min(b_outside) < 0.5
+        self.lies_within(a, b) || self.lies_within(b, a)
+    }
+
+    fn lies_within(&self, inner: &Hypothesis, outer: &Hypothesis) -> bool {
+        self.part_outside(&inner.suspect.keys, &outer.function_keys) < 0.5
     }
 
     /// Returns the part of some stacks of the second side that is not within others.
@@ -330,45 +349,4 @@ fn called_work(cause: &CauseStacks) -> Option<RuntimeWork> {
 
 fn distinct(keys: impl IntoIterator<Item = Key>) -> Vec<Key> {
     BTreeSet::from_iter(keys).into_iter().collect()
-}
-
-// DEBUG
-impl Proposal<'_> {
-    #[allow(clippy::all, clippy::restriction, clippy::pedantic)]
-    fn debug(&self, kept: &[Hypothesis]) {
-        if std::env::var_os("DBG").is_none() {
-            return;
-        }
-        let c = self.contrast;
-        eprintln!(
-            "-- deploy {} cost {:.3} load {:.3} samples {:.0} {:.0} min {} spread {:?}",
-            c.is_of_deploy(),
-            c.cost_ratio(),
-            c.load_ratio,
-            c.shares.before.samples,
-            c.shares.after.samples,
-            c.windows.after.scope.length() / 60000,
-            self.spread_growth().map(|s| s.change)
-        );
-        for (kind, list) in [("cause", &self.explanation.causes), ("grown", &self.explanation.grown)] {
-            for x in list.iter().take(12) {
-                let h = self.hypothesis(x);
-                eprintln!(
-                    "   {kind} {} {:.3}{:+.3} h={:?} scatter {:.3} time {:.3}",
-                    x.names.after,
-                    x.values.before / c.shares.before.total,
-                    self.added_by(x.values),
-                    h.map(|h| h.shares.before.score(h.shares.after, 0.0) as f32),
-                    self.scatter_beside(&keys_of(x)).sqrt(),
-                    self.variance_over_time(Portion::from(&keys_of(x))).sqrt()
-                );
-            }
-        }
-        for h in kept {
-            eprintln!(
-                "   KEPT {} {:.3} fb {} certain {}",
-                h.suspect.function, h.suspect.change, h.is_fallback, h.suspect.is_certain
-            );
-        }
-    }
 }

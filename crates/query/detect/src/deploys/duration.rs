@@ -13,10 +13,11 @@ use crate::contrast::{Contrast, Exposure};
 use crate::finding::Finding;
 use crate::fleet::{Fleet, VersionSpan};
 use crate::function_shares::{Key, Portion};
+use crate::grid::Grid;
 use crate::history::History;
 use crate::reader::Reader;
 use crate::suspect::Suspect;
-use crate::timeline::{Point, Timeline};
+use crate::timeline::Point;
 
 /// The spans that have a regression.
 struct AffectedSpans<'a> {
@@ -34,11 +35,11 @@ enum Outcome {
     Fixed,
 }
 
-/// Returns the finding of a suspect of a deploy, or `None` if it was a transient. `timeline` has its shares.
+/// Returns the finding of a suspect of a deploy, or `None` if it was a transient.
 pub(super) async fn finding<H: History>(
     reader: &mut Reader<'_, H>,
     fleet: &Fleet,
-    timeline: Timeline,
+    grid: &Grid,
     deploy: &Deploy,
     later_deploys: &[Deploy],
     suspect: &Suspect,
@@ -48,9 +49,7 @@ pub(super) async fn finding<H: History>(
     let mut ended_ms = fleet.as_end(affected.spans.iter().map(|span| span.until_ms).max().unwrap_or(new.until_ms));
     if affected.fixed_ms.is_some() {
         ended_ms = affected.fixed_ms;
-    } else if let Some(recovered_ms) =
-        time_of_recovery(reader, fleet, timeline, &affected, new.from_ms, suspect).await?
-    {
+    } else if let Some(recovered_ms) = time_of_recovery(reader, fleet, grid, &affected, new.from_ms, suspect).await? {
         if recovered_ms - new.from_ms < MIN_DURATION_MS {
             return Ok(None);
         }
@@ -117,7 +116,7 @@ fn outcome(later: &Contrast, suspect: &Suspect) -> Outcome {
 async fn time_of_recovery<H: History>(
     reader: &mut Reader<'_, H>,
     fleet: &Fleet,
-    mut timeline: Timeline,
+    grid: &Grid,
     affected: &AffectedSpans<'_>,
     from_ms: i64,
     suspect: &Suspect,
@@ -125,6 +124,7 @@ async fn time_of_recovery<H: History>(
     if affected.has_moved {
         return Ok(None);
     }
+    let mut timeline = grid.timeline(suspect.portion());
     timeline
         .points
         .retain(|point| point.from_ms >= from_ms && have_nearly_all_instances(fleet, &affected.spans, point));

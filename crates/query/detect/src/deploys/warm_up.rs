@@ -25,9 +25,8 @@ use crate::change_point::PRECISION_MS;
 use crate::contrast::{Contrast, GROSS_RATIO};
 use crate::fleet::{Fleet, VersionSpan};
 use crate::grid::Grid;
-use crate::history::History;
+use crate::history::{History, HistoryScope};
 use crate::reader::{Reader, SideProfiles};
-use crate::timeline::Timeline;
 use crate::window::{Window, Windows};
 
 /// A runtime warms up slowly, whatever its labels say, if its JIT compiler has this much more share than in the old
@@ -129,10 +128,12 @@ impl WarmUps {
         parts
     }
 
-    /// Removes the points whose middle is in a warm-up. Their shares say nothing about the end of a regression.
-    pub(crate) fn remove_from(&self, mut timeline: Timeline) -> Timeline {
-        timeline.points.retain(|point| !self.includes((point.from_ms + point.until_ms) / 2));
-        timeline
+    /// Returns whether one warm-up has more than half of a time. Its shares would look like variation, like a step, or like the end
+    /// of a regression.
+    pub(crate) fn dominate(&self, scope: &HistoryScope) -> bool {
+        let shared_ms =
+            |cold: &ColdTime| cold.range_ms.end.min(scope.until_ms) - cold.range_ms.start.max(scope.from_ms);
+        self.0.iter().any(|cold| 2 * shared_ms(cold) > scope.length())
     }
 
     pub(crate) fn includes(&self, time_ms: i64) -> bool {

@@ -57,7 +57,7 @@ fn only_a_gross_cause_is_reported_during_the_warm_up() {
 /// Returns the stacks of a JVM at some age. A cold one interprets `my.cart`, so that the compiled function appears only later.
 fn jvm_stacks(age: usize, cart: f64) -> Stacks {
     if age < 15 {
-        Stacks::usual(0.9).with("my.cart;Interpreter", 0.01).with("my.load", 1.0)
+        Stacks::usual(0.9).with("my.cart;Interpreter", 0.01).with("my.load", 0.4)
     } else {
         Stacks::usual(0.9).with("my.cart", cart)
     }
@@ -92,7 +92,7 @@ fn a_later_warm_up_does_not_end_a_step() {
 fn a_step_next_to_a_warm_up_is_found() {
     for start in [175, 200, 210] {
         let found = after_replacement("1", 300, |at| if at < start { 0.1 } else { 0.3 });
-        assert_eq!(found, [(start, 20.0)]);
+        assert!(matches!(found[..], [(since, 20.0)] if since.abs_diff(start) <= 5), "{start}: {found:?}");
     }
 }
 

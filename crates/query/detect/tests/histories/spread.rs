@@ -62,3 +62,16 @@ fn a_small_cause_does_not_hide_the_growth_of_the_library_around_it() {
     assert_eq!(percents.iter().map(|(_, percent)| percent).sum::<f64>(), 13.0, "{percents:?}");
     assert!(percents.iter().all(|(place, _)| *place == "my.list"), "{percents:?}");
 }
+
+#[test]
+fn a_new_function_does_not_hide_the_rewritten_one_around_it() {
+    // Forty small functions replace forty others, and cost more. None of them is large enough for a cause.
+    let stacks = |package: &str, cost: f64, new: f64| {
+        let library = (0..40).map(|number| format!("my.list;lib.find;{package}.f{number}"));
+        let all = library.fold(Stacks::usual(0.8), |all, stack| all.with(&stack, cost / 40.0));
+        all.with("my.list;lib.matches", new)
+    };
+    let old = Script::new(SHARES).pods(2, "1", 0..DEPLOY, |_| stacks("old", 0.2, 0.0));
+    let found = old.pods(2, "2", DEPLOY..END, |_| stacks("new", 0.33, 0.02)).detect().regressions;
+    assert_eq!((100.0 * found.iter().map(|one| one.change).sum::<f64>()).round(), 15.0, "{found:#?}");
+}

@@ -126,34 +126,27 @@ fn a_hidden_second_cause_ends_with_its_own_fix_and_not_with_that_of_the_first() 
     }
 }
 
-/// Returns the findings of a restart after which the machines are busier. More samples of all functions then end in a leaf.
-fn after_busy_restart(leaf: &str, added: f64, a: f64, b: f64, c: f64, zip: f64) -> Vec<(String, f64, bool)> {
-    let stacks = |added: f64, least: f64, range: f64| {
-        let handlers =
-            (0..10).map(|number| (format!("my.handler{number}"), (1.0 - zip) * (0.082 + 0.004 * f64::from(number))));
-        let all = handlers.chain([("my.zip".to_owned(), zip + added)]).zip([0.0, 1.0, 0.5].into_iter().cycle());
+/// Returns the findings of a restart that adds some cores to `my.zip`. Before it, 30 % of the samples of each function end in
+/// Go's preemption. After it, each function has another part there.
+fn after_busy_restart(added: f64, later_parts: [f64; 3]) -> Vec<(String, f64, bool)> {
+    let stacks = |added: f64, parts: [f64; 3]| {
+        let handlers = (0..10).map(|number| (format!("my.handler{number}"), 0.041 + 0.002 * f64::from(number)));
+        let all = handlers.chain([("my.zip".to_owned(), 0.5 + added)]).zip(parts.into_iter().cycle());
         all.fold(Stacks::default(), |all, ((name, cost), part)| {
-            let interrupted = least + part * range;
-            all.with(&name, cost * (1.0 - interrupted)).with(&format!("{name};{leaf}"), cost * interrupted)
+            all.with(&name, cost * (1.0 - part)).with(&format!("{name};runtime.asyncPreempt"), cost * part)
         })
     };
-    let old = Script::new(SHARES).pods(2, "1", 0..DEPLOY, |_| stacks(0.0, a, 0.0));
-    let found = old.pods(2, "1", DEPLOY..END, |_| stacks(added, b, c)).findings().into_iter();
+    let old = Script::new(SHARES).pods(2, "1", 0..DEPLOY, |_| stacks(0.0, [0.3; 3]));
+    let found = old.pods(2, "1", DEPLOY..END, |_| stacks(added, later_parts)).findings().into_iter();
     found.map(|one| (one.function.clone(), (100.0 * one.change).round(), one.is_notice())).collect()
 }
 
 #[test]
-fn the_preemption_of_go_on_a_busy_machine_is_no_cause_and_hides_none() {
-    for zip in [0.3, 0.5] {
-        for (a, b, c) in
-            [(0.45, 0.52, 0.0), (0.4, 0.3, 0.3), (0.3, 0.1, 0.4), (0.45, 0.3, 0.3), (0.1, 0.2, 0.4), (0.5, 0.3, 0.4)]
-        {
-            eprintln!(
-                "EXPERIMENT {zip} {a} {b} {c} {:?} {:?}",
-                after_busy_restart("runtime.other", 0.44, a, b, c, zip),
-                after_busy_restart("runtime.asyncPreempt", 0.44, a, b, c, zip)
-            );
-        }
+fn the_preemption_of_go_is_neither_a_cause_nor_scatter() {
+    // As a callee, the preemption would make the first self values scatter, and would be the cause of the second ones.
+    for parts in [[0.1, 0.5, 0.3], [0.6; 3]] {
+        assert_eq!(after_busy_restart(0.44, parts), [("my.zip".to_owned(), 44.0, false)], "{parts:?}");
+        assert_eq!(after_busy_restart(0.0, parts), [], "{parts:?}");
     }
 }
 
