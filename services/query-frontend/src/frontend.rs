@@ -141,7 +141,7 @@ impl Queriers for Frontend {
         let lacks_querier = request.needs_current_querier(limits) && self.pool.has_only_previous_release();
         if request.expands() || lacks_querier {
             let _permits = self.admit_here(limits).await?;
-            return self.count_partial(self.session(limits).answer(request).await);
+            return self.count_partial(flamestore_analysis::answer(self.session(limits), request).await);
         }
         let _permit = self.admit(&limits.tenants(), limits.priority).await?;
         self.count_partial(self.pool.dispatch(limits, &request).await)
