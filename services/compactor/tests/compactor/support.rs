@@ -574,7 +574,7 @@ pub(crate) fn compactor(
         data_dir: dir.path().join("compactor"),
         concurrency: 2,
         max_time_on_tenant: None,
-        summary_part_services: std::env::var("TMP_PARTS").map_or(64, |it| it.parse().unwrap()),
+        summary_part_services: 64,
         disk: None,
         // Every compacted block and every summary is in a manifest.
         manifests: Some(ManifestRules { open_days: 0, min_entries: 1 }),
