@@ -11,6 +11,8 @@ use flamestore_model::ProfileId;
 use crate::same::filled;
 use crate::support::{World, runtime, tenant_of};
 
+const DAY_NANOS: i64 = 86_400_000_000_000;
+
 fn index(world: &World) -> Index {
     Index::new(world.bucket.clone(), tenant_of(0), world.clock.clone())
 }
@@ -71,13 +73,14 @@ fn by_default_only_days_before_yesterday_settle_and_only_with_enough_entries() {
         let tune = |config: &mut CompactorConfig| {
             config.manifests = Some(ManifestRules::default());
             config.admin.cleanup_enabled = false;
+            config.plan.limits.day_nanos = DAY_NANOS;
         };
         let mut world = World::tuned(1, Arc::default(), tune).await;
         let min_entries = ManifestRules::default().min_entries as i64;
         for (ages, settled) in [(1..=min_entries, 0), (min_entries + 1..=min_entries + 1, min_entries as usize)] {
             for flush in 0..2 {
                 for age in ages.clone() {
-                    let time = world.clock.now_nanos() - age * 86_400_000_000_000 + flush;
+                    let time = world.clock.now_nanos() - age * DAY_NANOS + flush;
                     world.push_one(0, 0, 0, 0, time, ProfileId::v7(0, (time as u128) << 64), 1).await;
                 }
                 world.engine().flush().await.unwrap();

@@ -247,8 +247,22 @@ fn a_cleanup_passes_changes_of_other_processes_to_the_store() {
 
 #[test]
 fn an_idle_tenant_costs_few_requests() {
+    assert_requests_of_idle_tenants(|config| config.manifests = Some(Default::default()), (4, 4), (3, 2));
+}
+
+#[test]
+fn with_manifests_a_plan_reads_them_and_lists_no_blocks() {
+    assert_requests_of_idle_tenants(|_| {}, (5, 6), (2, 4));
+}
+
+/// Takes the listings and the other requests for each tenant.
+fn assert_requests_of_idle_tenants(
+    tune: fn(&mut flamestore_compactor::CompactorConfig),
+    cleanup: (u64, u64),
+    plan: (u64, u64),
+) {
     runtime().block_on(async {
-        let world = filled(|_| {}).await;
+        let world = filled(tune).await;
         world.compactor().compact_all().await.unwrap();
         for _ in 0..3 {
             world.compactor().clean_all().await.unwrap();
@@ -266,8 +280,8 @@ fn an_idle_tenant_costs_few_requests() {
         let idle = compactor(&world.dir, &bucket, &world.clock, &world.events, &world.setup, engine, None);
         idle.clean_all().await.unwrap();
         let asked = || (lists.swap(0, SeqCst), others.swap(0, SeqCst));
-        assert_eq!(asked(), (1 + 2 * 4, 2 * 4), "a cleanup of two tenants");
+        assert_eq!(asked(), (1 + 2 * cleanup.0, 2 * cleanup.1), "a cleanup of two tenants");
         idle.compact_all().await.unwrap();
-        assert_eq!(asked(), (1 + 2 * 3, 2 * 2), "planning compactions for two tenants");
+        assert_eq!(asked(), (1 + 2 * plan.0, 2 * plan.1), "planning compactions for two tenants");
     });
 }
