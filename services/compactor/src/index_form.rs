@@ -68,7 +68,7 @@ impl Compactor {
     pub(crate) async fn maintain_index(&self, index: &Index, view: &View) -> Result<(), Fault> {
         if self.needs_conversion(&view.snapshot) {
             self.convert_index(index, view).await
-        } else if view.snapshot.open_from_nanos.is_some() {
+        } else if view.snapshot.open_from_nanos.is_some() || view.has_live_ids {
             Box::pin(self.publish_live_ids(index, &view.snapshot)).await
         } else {
             Ok(())

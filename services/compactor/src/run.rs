@@ -297,7 +297,9 @@ impl Compactor {
         let converted = Box::pin(self.maintain_index(&index, &view)).await;
         // Orphans go first, because they count as new flushes once no dead block names their origins.
         let orphans = Box::pin(self.sweep_orphans(&index, &view)).await;
-        let (_, swept) = self.sweep(&index, &view, false).await;
+        // With an outdated list of ids, SQL would miss the blocks that have replaced the deleted ones.
+        let may_sweep = converted.is_ok() || !view.has_live_ids;
+        let swept = if may_sweep { self.sweep(&index, &view, false).await.1 } else { Ok(()) };
         // A summary that is not listed may have deleted profiles.
         let is_settled = matches!(new_summaries, Ok(0));
         let finished = if is_settled { Box::pin(self.finish_requests(&index, &view)).await } else { Ok(()) };

@@ -112,6 +112,15 @@ impl ClusterReader {
         Ok(pinned.insert(listing).clone())
     }
 
+    /// Makes the further reads of the request use a listing, so that they have its marks too.
+    async fn pin(&self, tenant: &TenantId, listing: Listing) -> Listing {
+        if let Some(all) = &self.pinned {
+            let pinned = all.lock().entry(tenant.clone()).or_default().clone();
+            *pinned.lock().await = Some(listing.clone());
+        }
+        listing
+    }
+
     /// The result also has the flushes that the writers must skip.
     async fn entries(&self, tenant: &TenantId, mut need: Need, is_outdated: bool) -> Result<Entries, Fault> {
         let index = self.shared.snapshots.index(tenant);
@@ -130,7 +139,7 @@ impl ClusterReader {
                 Ok(listed) => return Ok(Entries { listed, completeness }),
                 Err(fault) if fault.id == FaultId::BucketFailing => {
                     tracing::warn!(%tenant, %fault, "the index cannot be read: the answer is partial");
-                    self.shared.listing_without_index(tenant)
+                    self.pin(tenant, self.shared.listing_without_index(tenant)).await
                 }
                 Err(fault) if fault.is_data_loss() && tries < MAX_TRIES => {
                     tracing::error!(%tenant, %fault, "a manifest of the index cannot be read: the blocks are listed instead");

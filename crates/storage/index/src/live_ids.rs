@@ -1,7 +1,8 @@
 //! The list of ids, `<tenant>/index/live-<20 digits>.json.zst`: the blocks and summaries of a snapshot with manifests, for readers
 //! such as SQL that take one object. It has the keys of a snapshot that they use. Flamestore never reads it.
 //!
-//! It may be older than the index. Its blocks exist until it is replaced, and a reader adds the blocks that were flushed since.
+//! It may be older than the index. A cleanup deletes no block until it has replaced it, and a reader adds the blocks that were
+//! flushed since.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,6 +17,11 @@ use crate::snapshot::Snapshot;
 use crate::store::{Index, SUFFIX};
 
 const PREFIX: &str = "live-";
+
+/// Parses the name of a list in the folder of the index.
+pub(crate) fn parse(name: &str) -> Option<u64> {
+    name.strip_prefix(PREFIX)?.strip_suffix(SUFFIX)?.parse().ok()
+}
 
 #[derive(Serialize)]
 struct LiveIds<'a> {
@@ -65,9 +71,7 @@ impl Index {
     /// blocks of the snapshot. The list has the parts of the `divided` summaries in their place.
     pub async fn publish_live_ids(&self, snapshot: &Snapshot, divided: &PartsOfSummaries) -> Result<(), Fault> {
         let objects = self.bucket().list_files(&self.folder()).await?;
-        let numbers =
-            objects.iter().filter_map(|it| it.name().strip_prefix(PREFIX)?.strip_suffix(SUFFIX)?.parse().ok());
-        let numbers: Vec<u64> = numbers.collect();
+        let numbers = Vec::from_iter(objects.iter().filter_map(|object| parse(object.name())));
         if snapshot.open_from_nanos.is_some() && !numbers.contains(&snapshot.seq) {
             let ids = LiveIds {
                 seq: snapshot.seq,

@@ -283,7 +283,12 @@ async fn a_damaged_or_missing_manifest_is_rebuilt_from_the_blocks() {
         let other = f.bucket.get(&f.manifest_of(6).await).await.unwrap();
         if is_missing { f.bucket.delete(&key).await } else { f.bucket.put(&key, other).await }.unwrap();
         f.upload(&flushed(7, 1)).await;
+        // A late flush that was compacted after this snapshot.
+        let late = block(1, 8, TODAY / 1_000_000 + 2000);
+        f.upload(&late).await;
         expected.list_new([&flushed(7, 1)]);
+        expected.outdate_summaries(&late);
+        expected.add(late);
 
         let excerpt = f.index().excerpt(f.root().await, &Need::within(day(5))).await;
         assert!(excerpt.unwrap_err().is_data_loss());

@@ -13,9 +13,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::excerpt::{Excerpt, Need};
 use crate::manifest::ManifestCache;
-use crate::removed;
 use crate::root::Root;
 use crate::snapshot::Snapshot;
+use crate::{live_ids, removed};
 
 /// Number of old snapshots to keep for readers that have just listed them.
 pub const KEEP_SNAPSHOTS: usize = 8;
@@ -51,6 +51,8 @@ pub struct Latest {
     pub snapshot: Result<Snapshot, Fault>,
     /// Blocks that were removed without a new snapshot; see [`crate::removed`].
     pub removed: Vec<Ulid>,
+    /// Whether the listing shows a list of ids.
+    pub has_live_ids: bool,
 }
 
 /// Like [`Latest`], but as it is stored: without manifests, and with the blocks in `removed`.
@@ -60,6 +62,7 @@ pub(crate) struct Newest {
     modified_ms: Option<i64>,
     pub(crate) root: Result<Root, Fault>,
     pub(crate) removed: Vec<Ulid>,
+    has_live_ids: bool,
 }
 
 /// Tells apart snapshots with the same number. Numbers are used again after the bucket was restored or emptied.
@@ -76,6 +79,7 @@ struct Listed {
     /// Numbers of the snapshots and their write times, sorted.
     snapshots: Vec<(u64, i64)>,
     removed: Vec<Ulid>,
+    has_live_ids: bool,
 }
 
 pub(crate) struct Found {
@@ -135,6 +139,7 @@ impl Index {
             let number = name.strip_suffix(SUFFIX).filter(|n| n.len() == 20).and_then(|n| n.parse().ok());
             found.snapshots.extend(number.map(|n| (n, object.modified_ms)));
             found.removed.extend(removed::parse(name));
+            found.has_live_ids |= live_ids::parse(name).is_some();
         }
         found.snapshots.sort_unstable();
         Ok(found)
@@ -157,12 +162,12 @@ impl Index {
     /// error is in [`Latest::snapshot`].
     pub fn latest(&self) -> BoxFuture<'_, Result<Latest, Fault>> {
         Box::pin(async move {
-            let Newest { seq, bytes, modified_ms, root, removed } = self.newest_root().await?;
+            let Newest { seq, bytes, modified_ms, root, removed, has_live_ids } = self.newest_root().await?;
             let mut snapshot = self.load(root, &removed, &Need::everything()).await?.map(Excerpt::join);
             if let Ok(snapshot) = &mut snapshot {
                 self.mark_removed(&removed, snapshot).await?;
             }
-            Ok(Latest { seq, bytes, modified_ms, snapshot, removed })
+            Ok(Latest { seq, bytes, modified_ms, snapshot, removed, has_live_ids })
         })
     }
 
@@ -198,7 +203,7 @@ impl Index {
     /// from the oldest on, so all newer ones can be read one after the other.
     pub(crate) fn newest_root(&self) -> BoxFuture<'_, Result<Newest, Fault>> {
         Box::pin(async move {
-            let Listed { snapshots, removed } = self.listed().await?;
+            let Listed { snapshots, removed, has_live_ids } = self.listed().await?;
             let newest = snapshots.last().copied();
             let listed = newest.map_or(0, |(n, _)| n);
             let mut seq = listed;
@@ -225,7 +230,7 @@ impl Index {
             let Found { bytes, root } =
                 found.unwrap_or_else(|| Found { bytes: 0, root: Ok(Snapshot::empty(self.tenant.as_str()).into()) });
             let modified_ms = newest.filter(|(listed, _)| *listed == seq).map(|(_, modified_ms)| modified_ms);
-            Ok(Newest { seq, bytes, modified_ms, root, removed })
+            Ok(Newest { seq, bytes, modified_ms, root, removed, has_live_ids })
         })
     }
 
@@ -303,12 +308,13 @@ impl Index {
             let json = serde_json::to_vec(&KeptFrom { kept_from: last + 1 }).map_err(unwritable)?;
             self.bucket.put(&self.kept_from_key(), sealed::seal(json).into()).await?;
         }
+        // The manifests go first, so that the next trim repeats a failed sweep.
+        if let [(oldest, _), .., (newest, _)] = numbers[trimmed.len()..] {
+            Box::pin(self.sweep_manifests(oldest, newest)).await?;
+        }
         // Deletes the oldest first and stops at an error, so that the remaining numbers have no gap.
         for seq in &trimmed {
             self.bucket.delete(&self.key(*seq)).await?;
-        }
-        if let [(oldest, _), .., (newest, _)] = numbers[trimmed.len()..] {
-            Box::pin(self.sweep_manifests(oldest, newest)).await?;
         }
         Ok(trimmed.len())
     }

@@ -79,11 +79,17 @@ impl Snapshot {
         self.enter_summary(found.clone());
     }
 
-    /// Marks the summaries that a rebuilt index has kept for the flushed blocks that `older` does not know.
+    /// Marks the summaries that a rebuilt index has kept for the flushes that came after `older`. They may be compacted by
+    /// now, as in a backup. Earlier flushes that it does not know were in its damaged manifests.
     pub(crate) fn outdate_summaries_since(&mut self, older: &Snapshot, live: &[Meta]) {
         let known: HashSet<&Origin> = older.origins().collect();
-        for flushed in live.iter().filter(|meta| meta.level == 0 && !known.contains(&meta.origin)) {
-            self.outdate_summaries(flushed);
+        let recent_from_ms = older.written_ms.saturating_sub(Period::Day.nanos() / 1_000_000);
+        for block in live {
+            let may_be_later = |origin: &Origin| block.level == 0 || origin.epoch as i64 >= recent_from_ms;
+            if block.origins().iter().any(|origin| origin.is_flush() && may_be_later(origin) && !known.contains(origin))
+            {
+                self.outdate_summaries(block);
+            }
         }
     }
 

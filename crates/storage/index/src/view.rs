@@ -44,6 +44,8 @@ pub struct View {
     pub returned: Vec<Meta>,
     /// Blocks that were removed on a full disk; see [`crate::removed`]. `snapshot` lists them as dead.
     pub removed: Vec<Ulid>,
+    /// Whether the bucket has a [list of ids](Index::publish_live_ids).
+    pub has_live_ids: bool,
     /// The error of a damaged index that was rebuilt from the blocks.
     pub damaged: Option<Fault>,
 }
@@ -84,7 +86,7 @@ impl Index {
         parallel: usize,
         always_lists: bool,
     ) -> Result<View, Fault> {
-        let Latest { seq, bytes, modified_ms, snapshot, removed } = self.latest().await?;
+        let Latest { seq, bytes, modified_ms, snapshot, removed, has_live_ids } = self.latest().await?;
         let mut requests: BTreeMap<Ulid, Request> = BTreeMap::new();
         let mut last_readable = None;
         let (snapshot, damaged) = match snapshot {
@@ -159,6 +161,7 @@ impl Index {
             missing: vec![],
             returned: vec![],
             removed,
+            has_live_ids,
             damaged,
         };
         let mut unlisted = Vec::new();

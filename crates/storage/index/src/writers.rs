@@ -82,11 +82,6 @@ impl Snapshot {
             self.add(meta);
         }
     }
-
-    /// The epochs of an ingester whose profiles are in listed blocks, or in blocks that were deleted or lost.
-    pub fn epochs_of(&self, ingester: &str) -> HashSet<u64> {
-        self.origins().filter(|origin| origin.ingester == ingester).map(|origin| origin.epoch).collect()
-    }
 }
 
 /// Returns the indexes that list an ingester as a writer, each with its entry.
@@ -127,7 +122,7 @@ mod tests {
         listed.enter_writer("i", 2, None);
         assert!(listed.block(Ulid(3)).is_none(), "deleted blocks are not listed again");
         assert_eq!(listed.writer("i").unwrap().from_epoch, 4, "it never decreases");
-        assert_eq!(listed.epochs_of("i"), HashSet::from([1, 2, 3]));
+        assert_eq!(HashSet::from_iter(listed.origins().map(|origin| origin.epoch)), HashSet::<u64>::from([1, 2, 3]));
         listed.remove_writer("i");
         assert!(listed.writers.is_empty());
     }

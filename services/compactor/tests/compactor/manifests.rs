@@ -64,6 +64,10 @@ fn the_setting_for_a_rollback_converts_an_index_back() {
         world.compactor().clean_changed(false).await.unwrap();
         assert!(is_one_object(&world).await);
         world.check("converted back").await;
+        // A process has died before it could delete the list of ids.
+        world.bucket.put(&format!("tenant-0/index/live-{:020}.json.zst", 1), "".into()).await.unwrap();
+        world.compactor().clean_all().await.unwrap();
+        assert!(is_one_object(&world).await);
     });
 }
 

@@ -63,8 +63,8 @@ fn a_stand_in_with_any_memory_follows_pushes_and_flushes() {
             push_value(owner, 16).await;
             assert_eq!(total_of_copy(other, owner, &[]).await.unwrap_err().id, FaultId::IndexMoved);
             let index = Index::new(disk.bucket.clone(), tenant(0), disk.clock.clone());
-            let listed =
-                Vec::from_iter(index.latest().await.unwrap().snapshot.unwrap().epochs_of(&owner.name().unwrap()));
+            let whole = flamestore_index::Excerpt::from(index.latest().await.unwrap().snapshot.unwrap());
+            let listed = Vec::from_iter(whole.epochs_since(&owner.name().unwrap(), 0));
             assert_eq!(total_of_copy(other, owner, &listed).await.unwrap(), Some(16));
         });
     }

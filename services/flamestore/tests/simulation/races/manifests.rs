@@ -82,3 +82,17 @@ fn queries_are_exact_without_the_manifests_until_a_compactor_writes_them_again()
         reader.query().await.assert_exact(&[&old[0], &old[1], &new]);
     });
 }
+
+#[test]
+fn an_answer_is_partial_while_its_manifests_do_not_arrive() {
+    run(async |cluster| {
+        let (_ingester, _distributor, old) = with_settled_day(cluster).await;
+        let read = cluster.hold(|request| matches!(request, Request::Get(key) if key.as_ref().contains("/manifests/")));
+        let reader = cluster.add(READER).await;
+        sleep(Duration::from_secs(5)).await;
+        let answer = reader.query_within(Duration::from_secs(60)).await;
+        assert!(answer.reply.missing.as_ref().is_some_and(|missing| missing.contains("bucket")), "{answer:?}");
+        drop(read);
+        reader.whole_answer().await.assert_exact(&[&old[0], &old[1]]);
+    });
+}
