@@ -4,11 +4,11 @@ mod parts;
 
 use std::collections::BTreeSet;
 
-use flamestore_block::Ulid;
 use flamestore_block::meta::META_FILE;
+use flamestore_block::{Shard, Ulid};
 use flamestore_contract::DeletedPart;
 use flamestore_index::{Deletion, Index, Snapshot, View};
-use flamestore_model::{Fault, Hole, HoleCause, TenantId, TimeRange};
+use flamestore_model::{Fault, Hole, HoleCause, Kind, TenantId, TimeRange};
 use flamestore_summary::{Draft, ListedSummary, Period, SummaryInfo, SummaryMeta, summary_folder};
 use futures::{StreamExt, TryStreamExt};
 
@@ -95,7 +95,9 @@ impl Compactor {
             }
             for meta in &adopted {
                 let ulid_of_hour = |index: &Snapshot| index.summary_of_hour(meta.summary.window()).map(|it| it.ulid);
-                if ulid_of_hour(snapshot).is_none_or(|ulid| Some(ulid) == ulid_of_hour(listed)) {
+                // Only the commit adds the changes that a draft has collected.
+                let is_being_written = snapshot.open_draft(Draft::id_of(meta.summary.ulid)).is_some();
+                if !is_being_written && ulid_of_hour(snapshot).is_none_or(|ulid| Some(ulid) == ulid_of_hour(listed)) {
                     snapshot.adopt_summary(meta);
                 }
             }
@@ -125,9 +127,10 @@ impl Compactor {
         let snapshot = edited.as_ref().unwrap_or(listed);
         kept += Box::pin(self.sweep_parts(index, snapshot, folders.drafts, &folders.summaries)).await?;
         // An adopted summary may have replaced one that is now a leftover. A deletion must also wait for the useless ones, and
-        // for the drafts that are older than it.
+        // for the drafts that are older than it. The parts that it replaces go only in the next cleanup.
+        let divided = listed.summaries.iter().filter(|info| info.is_divided());
         let drafts = listed.summary_drafts.iter().map(|draft| &draft.summary);
-        Ok(kept + adopted.len() + useless.into_iter().chain(drafts).filter(is_deleted).count())
+        Ok(kept + adopted.len() + useless.into_iter().chain(drafts).chain(divided).filter(is_deleted).count())
     }
 
     async fn summary_folders(&self, tenant: &TenantId) -> Result<Folders, Fault> {
@@ -212,7 +215,10 @@ impl Compactor {
                 index.summary_of_hour(hour).filter(|it| vanished.iter().all(|gone| gone.info.ulid != it.ulid));
             // Two compactors have committed the same draft, and the other one was first.
             let is_duplicate = present.is_some_and(|it| Draft::id_of(it.ulid) == Draft::id_of(folder.ulid));
-            let is_needed = folder.period == Period::Hour && found.adopted.is_empty() && !is_duplicate;
+            let has_vanished = vanished.iter().any(|gone| gone.info.window() == hour);
+            let is_being_written = !has_vanished && index.open_draft(Draft::id_of(folder.ulid)).is_some();
+            let is_needed =
+                folder.period == Period::Hour && found.adopted.is_empty() && !is_duplicate && !is_being_written;
             if !is_needed || !self.is_whole(tenant, folder).await? {
                 found.leftovers.push(folder);
                 continue;
@@ -254,19 +260,32 @@ impl Compactor {
         }
         let mut meta = SummaryMeta::read(&self.bucket, &summary_folder(tenant, Period::Hour, ulid)).await?;
         let info = &mut meta.summary;
-        let sections = Box::pin(self.admin.summary_sections(tenant, info)).await?;
-        let services: BTreeSet<String> = sections.iter().map(|section| section.service.to_string()).collect();
+        info.is_evicted = Some(true);
+        info.backfilled.clear();
         let present = listed.as_ref().filter(|_| was_lost && !has_vanished).map(|summary| &summary.info);
+        let blocks: Vec<_> = index.blocks.iter().filter(|it| it.range().overlaps(info.inputs())).cloned().collect();
+        let deletions: Vec<_> =
+            index.deletions.iter().filter(|it| it.awaits(info)).filter_map(Deletion::hidden).collect();
+        // Nothing else can have its data, so its parts need not be read. A damaged one then costs only its own services.
+        let is_alone = (listed.is_none() || has_vanished) && blocks.is_empty() && (deletions.is_empty() || was_evicted);
+        if info.is_divided() && is_alone {
+            return Ok(Some(meta));
+        }
+        let sections = match Box::pin(self.admin.summary_sections(tenant, info, &Shard::default())).await {
+            // Another compactor was first with its draft, and has deleted the attempts that it did not use.
+            Err(fault) if fault.kind == Kind::NotFound && info.is_divided() && listed.is_some() && !has_vanished => {
+                return Ok(None);
+            }
+            sections => sections?,
+        };
+        let services: BTreeSet<String> = sections.iter().map(|section| section.service.to_string()).collect();
         if let Some(present) = present
             && !self.closes_hole(tenant, index, present, &services, info.generation).await?
         {
             return Ok(None);
         }
-        let blocks: Vec<_> = index.blocks.iter().filter(|it| it.range().overlaps(info.inputs())).cloned().collect();
         let blocks = self.admin.with_details(tenant, &blocks).await?;
         let datasets = || blocks.iter().flat_map(|block| block.datasets.iter());
-        let deletions: Vec<_> =
-            index.deletions.iter().filter(|it| it.awaits(info)).filter_map(Deletion::hidden).collect();
         let mut is_only_here = false;
         for section in sections.iter() {
             let of_service = datasets().filter(|dataset| *dataset.service_name == *section.service);
@@ -283,8 +302,6 @@ impl Compactor {
                 info.mark_changed(&dataset.service_name);
             }
         }
-        info.is_evicted = Some(true);
-        info.backfilled.clear();
         Ok((was_evicted || is_only_here).then_some(meta))
     }
 
@@ -298,7 +315,7 @@ impl Compactor {
         found: &BTreeSet<String>,
         generation: Option<u32>,
     ) -> Result<bool, Fault> {
-        let kept = match Box::pin(self.admin.summary_sections(tenant, present)).await {
+        let kept = match Box::pin(self.admin.summary_sections(tenant, present, &Shard::default())).await {
             Ok(sections) => sections.iter().map(|section| section.service.to_string()).collect(),
             // An empty summary has no objects.
             Err(fault) if fault.is_data_loss() => BTreeSet::new(),

@@ -172,10 +172,14 @@ impl Admin {
             .await
     }
 
-    /// Returns the sections of all services and types.
-    pub async fn summary_sections(&self, tenant: &TenantId, info: &SummaryInfo) -> Result<Arc<[Section]>, Fault> {
-        let readers =
-            SummaryReader::open_range(&self.parts.bucket, tenant, info, &Shard::default(), &self.cache).await?;
+    /// Returns the sections of all types, at least for a range of services.
+    pub async fn summary_sections(
+        &self,
+        tenant: &TenantId,
+        info: &SummaryInfo,
+        services: &Shard,
+    ) -> Result<Arc<[Section]>, Fault> {
+        let readers = SummaryReader::open_range(&self.parts.bucket, tenant, info, services, &self.cache).await?;
         join_sections(Vec::from_iter(readers.iter().map(SummaryReader::sections))).await
     }
 

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use flamestore_block::Shard;
 use flamestore_contract::DeletedPart;
 use flamestore_index::{DeletedHistory, Snapshot};
 use flamestore_model::{Fault, Selector, TenantId, TimeRange};
@@ -49,7 +50,8 @@ impl Admin {
         selector: &Selector,
         range: TimeRange,
     ) -> Result<(DeletedPart, BTreeSet<String>), Fault> {
-        let sections = match Box::pin(self.summary_sections(tenant, info)).await {
+        let selected = selector.service().map(Shard::only).unwrap_or_default();
+        let sections = match Box::pin(self.summary_sections(tenant, info, &selected)).await {
             // A damaged summary is deleted as a whole.
             Err(fault) if fault.is_data_loss() => return Ok((DeletedPart::Unknown, BTreeSet::new())),
             sections => sections?,

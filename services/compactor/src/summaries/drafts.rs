@@ -9,6 +9,7 @@ use flamestore_model::{Fault, Hole, HoleCause, TenantId, TimeRange};
 use flamestore_summary::{DIVIDED_VERSION, Draft, Period, SUMMARY_VERSION, SummaryInfo, summary_folder};
 
 use super::{Progress, Run, Wanted};
+use crate::index_form::Members;
 use crate::lease::TenantLeases;
 use crate::run::Compactor;
 
@@ -86,6 +87,9 @@ impl Run<'_> {
         let tenant = self.index.tenant();
         let work = Box::pin(async {
             let planned = Box::pin(self.plan(wanted)).await?;
+            if planned.iter().any(|it| it.summary.is_divided()) && self.members() == Members::Unknown {
+                return Ok(Some(Progress::Waiting));
+            }
             let Some(mut drafts) = Box::pin(self.enter_drafts(&planned)).await? else { return Ok(None) };
             drafts.retain(|draft| !draft.summary.is_divided());
             self.write_whole(drafts).await.map(Some)
@@ -159,7 +163,12 @@ impl Run<'_> {
             let summary = &draft.summary;
             let is_over = match summary.period {
                 Period::FiveMinutes => summary.window().to_nanos < self.compactor.recent_range().from_nanos,
-                Period::Hour | Period::Day => self.ages.is_expired(summary.window()),
+                // No run would visit a day whose blocks were all deleted.
+                Period::Hour | Period::Day => {
+                    let day = Period::Day.around(summary.window().from_nanos);
+                    self.ages.is_expired(summary.window())
+                        || self.compactor.days_in(snapshot, self.ages, day).is_empty()
+                }
             };
             let is_abandoned = match summary.is_divided() {
                 true => self.ages.joins_parts(),

@@ -10,6 +10,7 @@ use tokio::sync::Notify;
 use tokio::time::{Instant, sleep_until};
 
 use super::{Progress, Run, Scope};
+use crate::index_form::Members;
 use crate::run::Compactor;
 
 /// Number of tenants at the front of the queue that keep the view of their merges. The others read it again.
@@ -50,6 +51,7 @@ pub(crate) struct SummaryQueue {
 struct Wait {
     since: Instant,
     until: Option<Instant>,
+    scope: Scope,
 }
 
 struct Visited {
@@ -123,7 +125,7 @@ impl Compactor {
         loop {
             for (tenant, wait) in &mut waits {
                 if wait.until.take_if(|until| *until <= Instant::now()).is_some() {
-                    queue.push(tenant, Scope::Started, None);
+                    queue.push(tenant, wait.scope, None);
                 }
             }
             let visit = match queue.pop() {
@@ -144,6 +146,7 @@ impl Compactor {
             };
             let tenant = visit.tenant.clone();
             let scope = visit.scope;
+            let is_new_member = (self.parts.members)() == Members::Unknown;
             let earlier = waits.remove(&tenant);
             // An error has been logged, and the next run retries.
             let Ok(Visited { progress, has_worked }) = Box::pin(self.visit(visit)).await else { continue };
@@ -154,7 +157,9 @@ impl Compactor {
                     let now = Instant::now();
                     let since = earlier.filter(|_| !has_worked).map_or(now, |wait| wait.since);
                     let pause = ((now - since) / PAUSES_PER_WAIT).clamp(MIN_PAUSE, MAX_PAUSE);
-                    waits.insert(tenant, Wait { since, until: Some(now + pause) });
+                    // A process that does not know the members yet has not started the divided hours.
+                    let scope = if is_new_member { scope } else { Scope::Started };
+                    waits.insert(tenant, Wait { since, until: Some(now + pause), scope });
                 }
             }
         }

@@ -31,7 +31,7 @@ impl Run<'_> {
         let earlier = self.listed(wanted.window);
         // Version 0.7 cannot read parts.
         let is_divided = earlier.as_ref().is_some_and(|earlier| earlier.info.is_divided());
-        if !is_divided && (self.compactor.parts.members)() == Members::WithOld {
+        if !is_divided && self.members() == Members::WithOld {
             return Ok(None);
         }
         let outdated = match (wanted.period, &earlier) {
@@ -45,6 +45,18 @@ impl Run<'_> {
             ranges.extend(self.cut(&range, &self.weights(wanted.window, &range).await?));
         }
         Ok(Some(ranges))
+    }
+
+    /// Returns what is known about the processes that read the summaries. Writers in the index show that there are others.
+    pub(super) fn members(&self) -> Members {
+        let name = &self.compactor.parts.name;
+        let has_others = self.view.snapshot.writers.iter().any(|writer| writer.ingester != *name);
+        match (self.compactor.parts.members)() {
+            Members::Unknown if !has_others => Members::Alone,
+            // This process is cut off, so they may have any version.
+            Members::Alone if has_others => Members::WithOld,
+            members => members,
+        }
     }
 
     /// Divides a window that has no parts to follow.

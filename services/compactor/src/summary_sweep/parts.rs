@@ -6,9 +6,12 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use flamestore_block::Ulid;
-use flamestore_index::{Index, Snapshot};
+use flamestore_contract::SharedLabels;
+use flamestore_index::{Deletion, Index, Snapshot};
 use flamestore_model::{Fault, Kind, TenantId, TimeRange};
-use flamestore_summary::{Draft, Period, SummaryInfo, SummaryMeta, draft_folder, summary_folder, summary_range};
+use flamestore_summary::{
+    Draft, Period, SummaryInfo, SummaryMeta, SummaryReader, draft_folder, summary_folder, summary_range,
+};
 use futures::{StreamExt, TryStreamExt};
 use parking_lot::Mutex;
 
@@ -31,7 +34,7 @@ enum Checked {
     /// The listed summary with this id names all parts of the folder.
     Named(Ulid),
     /// The next cleanup must look again. It tells whether deleted profiles may be left.
-    Open { is_awaited: bool },
+    Again { is_awaited: bool },
 }
 
 impl<'a> Summaries<'a> {
@@ -44,7 +47,8 @@ impl<'a> Summaries<'a> {
         self.listed.get(&(folder.period, folder.ulid.unix_ms())).copied()
     }
 
-    /// Returns whether the folder of a draft needs no check. The commit of a summary has cleaned that of its own draft.
+    /// Returns whether the folder of a draft needs no check. That of a listed summary can have unused attempts, but these
+    /// lack the same deletions as its parts. So they can wait until it is replaced.
     fn is_in_use(&self, folder: Folder) -> bool {
         self.index.summary_drafts.iter().any(|draft| draft.id() == folder.ulid)
             || self.listed(folder).is_some_and(|it| it.is_divided() && Draft::id_of(it.ulid) == folder.ulid)
@@ -93,7 +97,7 @@ impl Compactor {
             for (folder, found) in unused.into_iter().zip(found) {
                 match found {
                     Checked::Named(summary) => drop(checked.insert(folder, summary)),
-                    Checked::Open { is_awaited } => awaited += usize::from(is_awaited),
+                    Checked::Again { is_awaited } => awaited += usize::from(is_awaited),
                 }
             }
         }
@@ -112,9 +116,10 @@ impl Compactor {
     ) -> Result<Checked, Fault> {
         let window = draft.period.window_of(draft.ulid);
         let has_deletion = summaries.has_deletion(window);
-        // The summary may be restored from a backup.
-        if summaries.index.lost_summary(window).is_some() && !has_deletion {
-            return Ok(Checked::Open { is_awaited: false });
+        // A summary that is lost or damaged may be restored from a backup, and it is unknown which parts it names.
+        let mut awaits_restore = summaries.index.lost_summary(window).is_some();
+        if awaits_restore && !has_deletion {
+            return Ok(Checked::Again { is_awaited: false });
         }
         let listed = summaries.listed(draft).map(|info| info.ulid);
         let folder = draft_folder(tenant, draft.period, draft.ulid);
@@ -127,9 +132,15 @@ impl Compactor {
             let parts = match SummaryMeta::read(&self.bucket, &summary_folder(tenant, draft.period, id)).await {
                 Err(fault) if fault.kind == Kind::NotFound && Some(id) != listed => continue,
                 // It was just replaced.
-                Err(fault) if fault.kind == Kind::NotFound => return Ok(Checked::Open { is_awaited: has_deletion }),
-                // It is unknown which parts it names.
-                Err(fault) if fault.is_data_loss() => return Ok(Checked::Open { is_awaited: false }),
+                Err(fault) if fault.kind == Kind::NotFound => return Ok(Checked::Again { is_awaited: has_deletion }),
+                // A deletion waits for this summary, and replaces it.
+                Err(fault) if fault.is_data_loss() && Some(id) == listed => {
+                    return Ok(Checked::Again { is_awaited: false });
+                }
+                Err(fault) if fault.is_data_loss() => {
+                    awaits_restore = true;
+                    continue;
+                }
                 meta => meta?.parts,
             };
             for part in parts {
@@ -139,6 +150,9 @@ impl Compactor {
         let mut has_new_parts = false;
         for id in unnamed {
             let part = format!("{folder}/{id}");
+            if awaits_restore && !(has_deletion && Box::pin(self.has_deleted(tenant, &part, summaries.index)).await?) {
+                continue;
+            }
             match self.last_written_in(&part).await? {
                 Some(ms) if ms >= abandoned_ms => has_new_parts = true,
                 _ => self.delete_folder(&part, || {}).await?,
@@ -146,8 +160,34 @@ impl Compactor {
         }
         self.bucket.remove_folder(&folder).await;
         Ok(match listed {
-            Some(listed) if !has_new_parts && !is_named_by_others => Checked::Named(listed),
-            _ => Checked::Open { is_awaited: has_new_parts && has_deletion },
+            Some(listed) if !has_new_parts && !is_named_by_others && !awaits_restore => Checked::Named(listed),
+            _ => Checked::Again { is_awaited: has_new_parts && has_deletion },
         })
+    }
+
+    /// Returns whether the part in a folder may have profiles of a deletion request. That holds for a damaged one.
+    async fn has_deleted(&self, tenant: &TenantId, folder: &str, index: &Snapshot) -> Result<bool, Fault> {
+        let check = async {
+            let SummaryMeta { summary, part, .. } = SummaryMeta::read(&self.bucket, folder).await?;
+            let Some(part) = part else { return Ok(false) };
+            let requests = index.deletions.iter().filter(|it| it.awaits(&summary)).filter_map(Deletion::hidden);
+            let requests = Vec::from_iter(requests.filter(|request| part.range.admits(&request.selector)));
+            if requests.is_empty() {
+                return Ok(false);
+            }
+            let cache = &self.parts.reads.cache;
+            let reader = SummaryReader::open_part(&self.bucket, tenant, summary.period, &part, cache).await?;
+            for section in reader.sections().await?.iter() {
+                let labels = SharedLabels::parse(&section.labels)?;
+                if requests.iter().any(|request| labels.matches(&request.selector) != Some(false)) {
+                    return Ok(true);
+                }
+            }
+            Ok::<_, Fault>(false)
+        };
+        match check.await {
+            Err(fault) if fault.is_data_loss() => Ok(true),
+            checked => checked,
+        }
     }
 }

@@ -174,8 +174,15 @@ fn summaries_are_divided_only_when_no_member_runs_0_7() {
         tenant.send(0..3, 4..5).await;
         tenant.pass(40).await;
         assert_eq!(stored_parts(&tenant.world).await, BTreeSet::new());
+        let index = tenant.world.compactor().admin.index(&tenant_of(0));
+        index.list_flushed(&[], |root| root.enter_writer("other", 1, None)).await.unwrap();
+        for members in [Members::Alone, Members::Unknown] {
+            *tenant.world.setup.members.lock() = members;
+            tenant.send([1], 4..5).await;
+            tenant.pass(40).await;
+            assert_eq!(stored_parts(&tenant.world).await, BTreeSet::new(), "{members:?}");
+        }
         *tenant.world.setup.members.lock() = Members::Current;
-        tenant.send([1], 4..5).await;
         tenant.pass(40).await;
         assert_eq!(versions_of_days(&tenant.world).await, [5]);
         tenant.assert_whole().await;
@@ -225,11 +232,14 @@ fn a_rebuilt_index_finds_the_parts_that_several_summaries_have_written() {
 }
 
 #[test]
-fn the_parts_of_a_lost_summary_wait_for_its_return() {
+fn the_parts_of_a_lost_summary_wait_for_its_return_also_after_an_earlier_deletion() {
     runtime().block_on(async {
         let mut tenant = Tenant::start(5, divided).await;
         tenant.send(0..3, 4..6).await;
         tenant.expire().await;
+        tenant.delete("{service_name=~\"svc-2\"}", 0..24).await;
+        tenant.sent.remove("svc-2");
+        tenant.pass(40).await;
         let mut backup = Vec::new();
         for key in tenant.keys("summaries").await.into_iter().filter(|key| !key.contains("/parts/")) {
             backup.push((tenant.world.bucket.get(&key).await.unwrap(), key.clone()));
@@ -271,6 +281,45 @@ fn a_deletion_reaches_every_part_and_writes_no_other() {
         admin.remove_tenant(&tenant_of(0)).await.unwrap();
         maintain(&tenant.world).await;
         assert_eq!(tenant.keys("summaries").await, [""; 0]);
+    });
+}
+
+#[test]
+fn a_deletion_reaches_the_parts_of_a_damaged_summary() {
+    runtime().block_on(async {
+        let mut tenant = Tenant::start(12, divided).await;
+        tenant.send(0..3, 4..5).await;
+        tenant.expire().await;
+        let mut named = named_parts(&tenant.world).await;
+        named.retain(|(folder, _)| folder.contains("/hour/"));
+        let keys = tenant.keys("summaries/hour").await;
+        tenant.damage(keys.iter().find(|key| !key.contains("/parts/")).unwrap()).await;
+        tenant.restart().await;
+        tenant.delete("{service_name=\"svc-1\"}", 0..24).await;
+        for _ in 0..3 {
+            tenant.pass(40).await;
+        }
+        let others = named.into_iter().filter(|(_, service)| service != "svc-1").map(|(folder, _)| folder);
+        assert_eq!(stored_parts(&tenant.world).await, others.collect());
+    });
+}
+
+#[test]
+fn a_rebuilt_index_finds_the_other_parts_beside_a_damaged_one() {
+    runtime().block_on(async {
+        let mut tenant = Tenant::start(13, divided).await;
+        tenant.send(0..3, 4..5).await;
+        tenant.expire().await;
+        for (folder, _) in named_parts(&tenant.world).await.iter().filter(|(_, service)| service == "svc-1") {
+            tenant.damage(&format!("{folder}/meta.json")).await;
+        }
+        tenant.world.damage_index(0, usize::MAX).await;
+        tenant.restart().await;
+        for _ in 0..3 {
+            tenant.pass(61).await;
+        }
+        assert_eq!(tenant.found("{service_name=\"svc-2\"}").await.0["svc-2"], 2);
+        assert!(tenant.found("{service_name=\"svc-1\"}").await.1.lacks_data());
     });
 }
 

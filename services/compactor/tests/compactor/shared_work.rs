@@ -177,6 +177,27 @@ fn another_compactor_finishes_the_parts_of_one_that_was_killed() {
     });
 }
 
+#[test]
+fn the_drafts_of_a_day_end_when_all_its_profiles_are_deleted() {
+    runtime().block_on(async {
+        let mut tenant = Tenant::start(7, divided).await;
+        tenant.send(0..3, 0..24).await;
+        let pause = Arc::<Pause>::default();
+        let killed = pause.compactor(&tenant.world);
+        tokio::select! {
+            ended = Box::pin(killed.compact_all()) => panic!("it has not paused: {ended:?}"),
+            () = pause.reached.notified() => {}
+        }
+        assert_eq!(tenant.index().await.summaries, []);
+        tenant.delete("{service_name=~\"svc-.*\"}", 0..24).await;
+        for _ in 0..3 {
+            tenant.pass(40).await;
+        }
+        let index = tenant.index().await;
+        assert!(index.summary_drafts.is_empty() && index.deletions[0].done_ms.is_some(), "{index:?}");
+    });
+}
+
 /// The barrier gives all jobs the same duration. It opens only if four different parts are in work.
 #[test]
 fn four_compactors_write_a_quarter_of_the_parts_each() {
