@@ -31,6 +31,7 @@ impl Compactor {
     async fn merge_blocks(&self, index: &Index) -> Result<Option<View>, Fault> {
         let tenant = index.tenant();
         let started = self.clock.monotonic_nanos();
+        let is_time_over = || self.config.max_time_on_tenant.is_some_and(|max| self.clock.since(started) > max);
         loop {
             Box::pin(self.serve_waiting_duplicates()).await;
             let mut view = self.admin.view_for_plans(index).await?;
@@ -53,12 +54,12 @@ impl Compactor {
             let mut done = 0;
             let disk = JobDisk::new(&self.config);
             // A request to merge duplicates goes first, and the next plan has the skipped jobs again. The first job
-            // is never skipped, so that requests cannot stop compaction.
+            // is never skipped, so that requests cannot stop compaction. Running jobs end even if the time is over.
             let run = async |position: usize, job: Job| {
-                if position > 0 && self.duplicates.waiting() > 0 {
+                let _on_disk = disk.reserve(&job).await;
+                if position > 0 && (self.duplicates.waiting() > 0 || is_time_over()) {
                     return Ok(0);
                 }
-                let _on_disk = disk.reserve(&job).await;
                 if position > 0 && !Box::pin(self.is_still_free(tenant, &job, &leases)).await {
                     self.report_conflict(tenant, &job);
                     return Ok(0);
@@ -75,16 +76,12 @@ impl Compactor {
                     Ok(n) => done += n,
                     Err(fault) => failed = Some(fault),
                 }
-                let spent = self.clock.since(started);
-                if self.config.max_time_on_tenant.is_some_and(|max| spent > max) {
-                    return failed.map_or(Ok(None), Err);
-                }
             }
             // Jobs that failed, or that another compactor is doing, are retried in the next run, not at once.
             if let Some(fault) = failed {
                 return Err(fault);
             }
-            if done == 0 {
+            if done == 0 || is_time_over() {
                 return Ok(None);
             }
         }

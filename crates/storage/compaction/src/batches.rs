@@ -1,7 +1,7 @@
 //! Divides a group of blocks into batches, each of which is the sources of one job.
 //!
 //! An ingester keeps its services from flush to flush. So batches are formed by ingester: a job then has all profiles
-//! of its services, and writes their symbols once. The batches are about equal, because all are cut at the same names.
+//! of its services, and writes their symbols once. The batches must be about equal, because all are cut at the same names.
 
 use flamestore_block::{Meta, Origin};
 

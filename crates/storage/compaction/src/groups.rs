@@ -49,7 +49,7 @@ pub(crate) fn join_neighbours<'a>(groups: Vec<Vec<&'a Meta>>, config: &PlanConfi
     for group in groups {
         let shard = &group[0].shard;
         let can_take = |before: &&mut Vec<&Meta>| {
-            // A gap is a shard that is merged already. The new blocks must not span it.
+            // A gap is a shard that is merged already. Only a source that has services of it makes the new blocks span it.
             let touches = |block: &&Meta| block.shard.until.as_ref().is_none_or(|until| *until >= shard.from);
             !shard.is_one_service()
                 && before.iter().any(touches)

@@ -35,7 +35,7 @@ pub const MAX_SOURCES: usize = 128;
 const SOURCE_BYTES: u64 = 256 << 10;
 /// The first compaction of a window with more than two full blocks has a multiple of this many jobs, so that several
 /// compactors can share it evenly.
-const SHARED_JOBS: u64 = 4;
+const SPREAD_JOBS: u64 = 4;
 
 #[derive(Debug, Clone)]
 pub struct PlanConfig {
@@ -113,13 +113,13 @@ pub fn plan(blocks: &[Meta], rewrite: &BTreeSet<Ulid>, now_ms: i64, config: &Pla
                 continue;
             }
             // Once some jobs are done, dividing the rest again would only make the jobs smaller.
-            let is_shared = level == 1 && members.len() == all.len() && bytes(&members) / 2 > limits.max_bytes;
+            let is_spread = level == 1 && members.len() == all.len() && bytes(&members) / 2 > limits.max_bytes;
             let mut groups = groups(members, config);
             if level == last_level {
                 groups = join_neighbours(groups, config);
             }
             for group in groups {
-                let mut batches = batches(group.clone(), if is_shared { SHARED_JOBS } else { 1 }, config);
+                let mut batches = batches(group.clone(), if is_spread { SPREAD_JOBS } else { 1 }, config);
                 batches.retain(|batch| is_worth_a_job(batch, limits));
                 let has_cuts = level < last_level && !batches.is_empty();
                 let of_group = if has_cuts { cuts.for_group(&group, level, batches.len()) } else { Vec::new() };

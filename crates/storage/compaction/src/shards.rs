@@ -82,7 +82,7 @@ impl Cuts {
 }
 
 /// Returns the cuts of a group that one of its jobs makes. A small job, as for a late flush, makes only every second,
-/// fourth or eighth one, and so on. The shards of different jobs then never overlap in part.
+/// fourth or eighth one, and so on. The shards of jobs that know the same cuts then lie inside each other.
 pub(crate) fn for_batch(cuts: &[String], batch: &[&Meta], limits: BlockLimits) -> Vec<String> {
     let by_size = bytes(batch) / (limits.max_bytes / SMALLEST_FRACTION).max(1);
     let max_blocks = usize::try_from(by_size).unwrap_or(usize::MAX).min(MAX_BLOCKS_PER_SOURCE * batch.len());

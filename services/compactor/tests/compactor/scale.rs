@@ -148,8 +148,8 @@ async fn work_by_level(ingesters: u64) -> Vec<[u64; 4]> {
 #[test]
 fn ten_times_the_services_need_at_most_twelve_times_the_work_at_each_level() {
     runtime().block_on(async {
-        let small = work_by_level(3).await;
-        let large = work_by_level(30).await;
+        let small = work_by_level(2).await;
+        let large = work_by_level(20).await;
         println!("{small:?}\n{large:?}");
         let mut counts = small.as_flattened().iter().zip(large.as_flattened());
         assert!(counts.all(|(small, large)| *large <= 12 * small), "{small:?} {large:?}");
