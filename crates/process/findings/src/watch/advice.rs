@@ -20,6 +20,7 @@ const MAX_AGE_MS: i64 = 3_600_000;
 /// Large fleets have summaries of this length.
 const SUMMARY_MS: i64 = 5 * 60_000;
 const MAX_ITEMS: usize = 50;
+/// Maximum size of the stored advice, beside one name for each service.
 const MAX_BYTES: usize = 128 << 10;
 
 /// Returns the advice to store. `services` are those with recent profiles.
@@ -34,7 +35,7 @@ pub(super) async fn updated(
         return None;
     }
     let mut report = match is_due(before, now_ms) {
-        true => of_last_hour(context, caller, now_ms).await?,
+        true => of_last_hour(context, caller, now_ms).await.filter(|report| fits(report, services))?,
         false => before.advice.clone()?,
     };
     keep_only(&mut report, services);
@@ -53,7 +54,7 @@ fn is_due(before: &Findings, now_ms: i64) -> bool {
     was_small || tried_ms.is_none_or(|at_ms| at_ms / EVERY_MS != now_ms / EVERY_MS)
 }
 
-/// Returns `None` if the advice is incomplete, or too large to store.
+/// Returns `None` if the advice is incomplete.
 async fn of_last_hour(context: &Context, caller: &Caller, now_ms: i64) -> Option<AdviceReport> {
     let until_ms = now_ms / SUMMARY_MS * SUMMARY_MS;
     let all = QueryText { profile_type: TypeWanted::Unsaid, selector: Selector::default(), offset_ms: 0 };
@@ -61,8 +62,13 @@ async fn of_last_hour(context: &Context, caller: &Caller, now_ms: i64) -> Option
     let report = search::advice(context, caller, request).await;
     let report =
         report.inspect_err(|fault| tracing::warn!(%fault, "cannot compute the advice for all services")).ok()?;
-    let fits = serde_json::to_vec(&report).is_ok_and(|json| json.len() <= MAX_BYTES);
-    (fits && report.services > 0 && caller.report.completeness().is_complete()).then_some(report)
+    (report.services > 0 && caller.report.completeness().is_complete()).then_some(report)
+}
+
+/// The advice of a large fleet names most of its services as skipped.
+fn fits(report: &AdviceReport, services: &BTreeSet<String>) -> bool {
+    let name_bytes: usize = services.iter().map(|name| name.len() + r#""","#.len()).sum();
+    serde_json::to_vec(report).is_ok_and(|json| json.len() <= MAX_BYTES + name_bytes)
 }
 
 /// Removes the other services, such as those whose profiles were deleted.
@@ -91,6 +97,14 @@ mod tests {
         assert!(!is_due(&evaluated(EVERY_MS, 11), 2 * EVERY_MS - 1));
         assert!(is_due(&evaluated(EVERY_MS, 11), 2 * EVERY_MS));
         assert!(is_due(&evaluated(EVERY_MS, 10), EVERY_MS + 1));
+    }
+
+    #[test]
+    fn the_advice_of_ten_thousand_services_can_be_stored() {
+        let services = BTreeSet::from_iter((0..10_000).map(|number| format!("namespace/service-{number}")));
+        let report = AdviceReport { skipped: services.iter().cloned().collect(), ..AdviceReport::default() };
+        assert!(fits(&report, &services));
+        assert!(!fits(&report, &BTreeSet::new()));
     }
 
     #[test]

@@ -414,7 +414,7 @@ impl<'a> Evaluation<'a> {
             RegressionRequest::everything(tracked.confirmed_at_ms - 2 * RECENT_MS, tracked.confirmed_at_ms);
         request.selector.matchers.push(Matcher::equal(SERVICE_NAME, &key.service));
         let (then, is_partial) = self.subjects(request).await?;
-        // A search with a narrow selector divides a service in another way than the evaluation.
+        // The search that listed a finding may have divided its service in another way than the evaluation.
         let has_profiles =
             |other: &SubjectKey| key.covers(other) || (tracked.is_only_listed && other.service == key.service);
         Ok((!is_partial && !then.keys().any(has_profiles))
