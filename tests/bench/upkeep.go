@@ -23,11 +23,12 @@ var upkeepParts = steps{"compaction", "upkeep", "late", "compactors", "history",
 
 // An upkeep measures the background work for one large tenant. README.md says what its model scales and leaves out.
 type upkeep struct {
-	bench          *bench
-	parts          *steps
-	hours, flushes int
-	delays         bool
-	report         upkeepReport
+	bench           *bench
+	parts           *steps
+	hours, flushes  int
+	group, thinning int
+	delays          bool
+	report          upkeepReport
 }
 
 func declareUpkeep(flags *flag.FlagSet) func(*bench) {
@@ -38,16 +39,18 @@ func declareUpkeep(flags *flag.FlagSet) func(*bench) {
 	shared := countFlag(flags, "shared-services", 1000, "services of the part compactors")
 	entries := countFlag(flags, "entries", 2_000_000, "entries of the larger index of the part entries")
 	flushes := countFlag(flags, "flushes", 5, "measured flushes of the parts history and entries")
+	group := countFlag(flags, "group", 1, "services of a fleet that are stored as one, at most 10")
+	thinning := countFlag(flags, "thin", 1, "divisor of the entries of old days, in the fleets and the larger index of the part entries")
 	baseline := flags.String("baseline", "", "the `program` whose flush with 40,000 entries is the target of the part entries")
 	delays := flags.Bool("delay", true, "delay each request to the bucket by 30 ms")
 	return func(b *bench) {
 		if b.url != "" || b.s3 || b.ingesters > 0 {
 			abortf("this scenario starts its own processes and bucket, so it takes none of -url, -ingesters and -s3")
 		}
-		if *hours > 8 || slices.Max(*histories) > longHistoryDays || *entries < thirteenMonthsDays {
-			abortf("-hours must be at most 8, -days at most %d, and -entries at least %d", longHistoryDays, thirteenMonthsDays)
+		if *hours > 8 || *group > 10 || slices.Max(*histories) > longHistoryDays || *entries < thirteenMonthsDays {
+			abortf("-hours must be at most 8, -group at most 10, -days at most %d, and -entries at least %d", longHistoryDays, thirteenMonthsDays)
 		}
-		u := &upkeep{bench: b, parts: parts, hours: *hours, flushes: *flushes, delays: *delays}
+		u := &upkeep{bench: b, parts: parts, hours: *hours, flushes: *flushes, group: *group, thinning: *thinning, delays: *delays}
 		u.describe()
 		if parts.has("compaction") || parts.has("upkeep") || parts.has("late") {
 			for _, days := range *histories {
@@ -60,8 +63,8 @@ func declareUpkeep(flags *flag.FlagSet) func(*bench) {
 		}
 		if parts.has("history") {
 			const blocksPerDay = historyServices / servicesPerDayBlock
-			short := u.measureFlushes(b.target, shortHistoryDays, blocksPerDay)
-			u.report.addHistories(short, u.measureFlushes(b.target, longHistoryDays, blocksPerDay))
+			short := u.measureFlushes(b.target, shortHistoryDays, blocksPerDay, 1)
+			u.report.addHistories(short, u.measureFlushes(b.target, longHistoryDays, blocksPerDay, 1))
 		}
 		if parts.has("entries") {
 			u.measureEntries(*entries, *baseline)
@@ -76,8 +79,14 @@ func (u *upkeep) describe() {
 		latency = fmt.Sprint("a delay of ", bucketLatency)
 	}
 	u.bench.say("# %s; the bucket has %s", &server{target: u.bench.target}, latency)
-	u.bench.say("# real: the processes, the numbers of services and of flushed blocks, and the work for %d h of one day", u.hours)
+	u.bench.say("# real: the processes, the numbers of ingesters and of flushed blocks, and the work for %d h of one day", u.hours)
 	u.bench.say("# scaled: the bytes of a block and of a service are divided by %d; a service has one profile of three functions in each flush", sizeDivisor)
+	if u.group > 1 {
+		u.bench.say("# grouped: %d services of a fleet are stored as one, with the bytes of all", u.group)
+	}
+	if u.thinning > 1 {
+		u.bench.say("# thinned: all but the last %d days of a fleet and of the larger index of entries have 1/%d of their entries", fullDays, u.thinning)
+	}
 	u.bench.say("# generated: the history is entries of the index, without objects; nothing is copied\n")
 }
 
@@ -94,8 +103,8 @@ func (u *upkeep) measureEntries(entries int, baseline string) {
 	if baseline != "" {
 		smaller.binary = baseline
 	}
-	few := u.measureFlushes(smaller, monthDays, (fewEntries+monthDays-1)/monthDays)
-	many := u.measureFlushes(u.bench.target, thirteenMonthsDays, (entries+thirteenMonthsDays-1)/thirteenMonthsDays)
+	few := u.measureFlushes(smaller, monthDays, (fewEntries+monthDays-1)/monthDays, 1)
+	many := u.measureFlushes(u.bench.target, thirteenMonthsDays, (entries+thirteenMonthsDays-1)/thirteenMonthsDays, u.thinning)
 	if baseline == "" {
 		u.report.flushes = append(u.report.flushes, few, many)
 		return

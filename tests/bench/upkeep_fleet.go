@@ -21,16 +21,20 @@ const (
 	deleteAtOnce = "-compactor.deletion-delay=1s"
 )
 
-// modelProfile has stacks of five calls of three functions, with values that do not compress.
-func modelProfile(seed uint64, service string, at time.Time) upload {
+// modelProfile stands for those of a group of services. Its stacks have three functions, and values that do not compress.
+func modelProfile(seed uint64, service string, group int, at time.Time) upload {
 	p := &profile{sampleTypes: []valueType{cpuTime}, periodType: cpuTime, period: cpuPeriod, duration: 15 * time.Second}
 	for i, name := range []string{"main.work", "main.parse", "main.write"} {
 		p.functions = append(p.functions, function{name: name, file: "main.go"})
 		p.locations = append(p.locations, location{mapping: -1, lines: []line{{function: i, number: 10}}})
 	}
 	r := randomFor(seed, service, fmt.Sprint(at.UnixNano()))
-	for n := range modelStacks {
-		stack := []int{n % 3, n / 3 % 3, n / 9 % 3, n / 27 % 3, n / 81 % 3}
+	stacks := group * modelStacks
+	for n := range stacks {
+		var stack []int // the digits of n
+		for place := 1; place < stacks; place *= 3 {
+			stack = append(stack, n/place%3)
+		}
 		p.samples = append(p.samples, sample{stack: stack, values: []int64{1 + r.Int64N(1<<32)}})
 	}
 	return upload{series: newSeries("__name__", "process_cpu", "service_name", service), pprof: encode(p, variation{}), at: at}
@@ -39,7 +43,7 @@ func modelProfile(seed uint64, service string, at time.Time) upload {
 // A modelFleet has the profiles of some hours of a past day.
 type modelFleet struct {
 	*installation
-	services, hours int
+	services, hours int       // the services are the stored ones
 	start           time.Time // of the day
 	ingesters       []*modelIngester
 }
@@ -47,10 +51,10 @@ type modelFleet struct {
 func (u *upkeep) newFleet(services, days int) *modelFleet {
 	start := u.bench.dataEnd().Add(-day)
 	// The day in between keeps the summaries of the pushed day from depending on generated blocks.
-	history := generatedHistory{days: days, blocksPerDay: max(services/servicesPerDayBlock, 1), end: start.Add(-day)}
-	f := &modelFleet{installation: u.newInstallation(u.bench.target, history), services: services, hours: u.hours, start: start}
+	history := generatedHistory{days: days, blocksPerDay: max(services/servicesPerDayBlock, 1), end: start.Add(-day), thinning: u.thinning}
+	f := &modelFleet{installation: u.newInstallation(u.bench.target, history), services: max(services/u.group, 1), hours: u.hours, start: start}
 	for number := range ingestersFor(services) {
-		f.ingesters = append(f.ingesters, f.newIngester(number))
+		f.ingesters = append(f.ingesters, f.newIngester(number, u.group))
 	}
 	return f
 }
@@ -168,7 +172,7 @@ func (u *upkeep) measureFleet(services, days int) fleetResult {
 	u.bench.say("  compactor: %v", r.compactor)
 
 	if u.parts.has("late") {
-		f.ingesters[0].beginFlush([]int{services / 2}, f.hour(0).Add(30*time.Minute+time.Millisecond))
+		f.ingesters[0].beginFlush([]int{f.services / 2}, f.hour(0).Add(30*time.Minute+time.Millisecond))
 		f.ingesters[0].awaitFlush()
 		r.late = sumOfRuns(f.runUntilDone(f.compactors(1)))
 		u.bench.say("  one late profile: %v", r.late)

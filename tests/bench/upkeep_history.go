@@ -17,6 +17,7 @@ const (
 	servicesPerDayBlock = 5
 	servicesPerIngester = 170
 	flushesPerHour      = 5
+	fullDays            = 3
 	// historyMargin ends the blocks of a day early, so that the summaries of the next hour do not depend on them.
 	historyMargin = 30 * time.Minute
 )
@@ -35,9 +36,18 @@ type generatedHistory struct {
 	end time.Time
 	// deadBlocks are marked at the end.
 	deadBlocks int
+	// thinning divides the blocks of each day before the last fullDays. 0 keeps them all.
+	thinning int
 }
 
 func (h generatedHistory) entries() int { return h.days * h.blocksPerDay }
+
+func (h generatedHistory) blocksOf(dayNumber int) int {
+	if h.thinning > 1 && dayNumber < h.days-fullDays {
+		return max(h.blocksPerDay/h.thinning, 1)
+	}
+	return h.blocksPerDay
+}
 
 func (h generatedHistory) dayStart(number int) time.Time {
 	return h.end.Add(-time.Hour).Truncate(day).Add(-time.Duration(h.days-1-number) * day)
@@ -65,13 +75,14 @@ func (h generatedHistory) writeJSON(w io.Writer, r *rand.Rand) (ids []string) {
 	fmt.Fprintf(w, `{"version":3,"seq":1,"tenant":"anonymous","written_ms":%d,"blocks":[`, h.end.UnixMilli())
 	for number := range h.days {
 		start, end := h.dayStart(number), h.dayEnd(number).Add(-historyMargin)
-		for shard := range h.blocksPerDay {
+		blocks := h.blocksOf(number)
+		for shard := range blocks {
 			id := randomULID(start, r)
 			fmt.Fprintf(w, `%s{"ulid":"%s","level":%d,"version":2,"time_nanos":[%d,%d],"shard":{%s},"stats":[%d,%d,%d,%d]`,
-				commaAfter(len(ids)), id, maxLevel, start.UnixNano()+r.Int64N(1e9), end.UnixNano()-r.Int64N(1e9), h.shardFields(shard),
+				commaAfter(len(ids)), id, maxLevel, start.UnixNano()+r.Int64N(1e9), end.UnixNano()-r.Int64N(1e9), shardFields(shard, blocks),
 				300+r.IntN(20), 860_000+r.IntN(4000), 60_000_000+r.IntN(1e7), modelBlockBytes/2+r.IntN(modelBlockBytes/2))
-			if shard == h.blocksPerDay-1 {
-				h.writeEpochs(w, start, r)
+			if shard == blocks-1 {
+				writeEpochs(w, ingestersFor(blocks*servicesPerDayBlock), start, r)
 			}
 			fmt.Fprint(w, "}")
 			ids = append(ids, id)
@@ -89,21 +100,21 @@ func (h generatedHistory) writeJSON(w io.Writer, r *rand.Rand) (ids []string) {
 	return ids
 }
 
-func (h generatedHistory) shardFields(shard int) string {
+func shardFields(shard, shards int) string {
 	fields := fmt.Sprintf(`"from":%q`, modelServiceName(shard*servicesPerDayBlock))
 	if shard == 0 {
 		fields = `"from":""`
 	}
-	if shard < h.blocksPerDay-1 {
+	if shard < shards-1 {
 		fields += fmt.Sprintf(`,"until":%q`, modelServiceName((shard+1)*servicesPerDayBlock))
 	}
 	return fields
 }
 
 // writeEpochs names the flushes of a day, which the last of its blocks has.
-func (h generatedHistory) writeEpochs(w io.Writer, start time.Time, r *rand.Rand) {
+func writeEpochs(w io.Writer, ingesters int, start time.Time, r *rand.Rand) {
 	fmt.Fprint(w, `,"epochs":{`)
-	for ingester := range ingestersFor(h.blocksPerDay * servicesPerDayBlock) {
+	for ingester := range ingesters {
 		fmt.Fprintf(w, `%s"earlier-%d":[%d`, commaAfter(ingester), ingester, start.UnixMilli())
 		for range 24*flushesPerHour - 1 {
 			fmt.Fprint(w, ",", time.Hour.Milliseconds()/flushesPerHour-r.Int64N(1000))

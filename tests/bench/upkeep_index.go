@@ -15,12 +15,15 @@ type flushResult struct {
 }
 
 // measureFlushes runs a cluster on a history that ends shortly before. Its processes keep running, as do their caches.
-func (u *upkeep) measureFlushes(t target, days, blocksPerDay int) flushResult {
+func (u *upkeep) measureFlushes(t target, days, blocksPerDay, thinning int) flushResult {
 	b := u.bench
 	// The compactor would read the blocks of the last two hours, for the summaries of five minutes.
 	end := b.clock.now().Truncate(time.Hour).Add(-2 * time.Hour)
-	history := generatedHistory{days: days, blocksPerDay: blocksPerDay, deadBlocks: blocksPerDay, end: end}
+	history := generatedHistory{days: days, blocksPerDay: blocksPerDay, deadBlocks: blocksPerDay, end: end, thinning: thinning}
 	r := flushResult{name: fmt.Sprintf("%d entries in %d days", history.entries(), days)}
+	if thinning > 1 {
+		r.name += fmt.Sprint(", thinned by ", thinning)
+	}
 	b.say("%s, %s", r.name, t.binary)
 	in := u.newInstallation(t, history)
 	defer in.close()
@@ -48,7 +51,7 @@ func (u *upkeep) measureFlushes(t target, days, blocksPerDay int) flushResult {
 // flushAndQuery pushes one profile, waits until its block is listed, and asks for all profiles since the start.
 func (in *installation) flushAndQuery(s *server, start time.Time) {
 	now := in.bench.clock.now().Truncate(time.Second)
-	s.mustPush(modelProfile(in.bench.seed, modelServiceName(0), now.Add(time.Millisecond)))
+	s.mustPush(modelProfile(in.bench.seed, modelServiceName(0), 1, now.Add(time.Millisecond)))
 	s.await("the flush", 10*time.Minute, 50*time.Millisecond, func() bool { return in.bucket.usage.soFar().newBlocks[0] > 0 })
 	in.awaitQuiet(s)
 	s.verifyComplete(s.ask(query{name: "flame graph after a flush", method: flameGraph, start: start, end: now.Add(time.Second)}))

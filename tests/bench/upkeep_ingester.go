@@ -13,13 +13,14 @@ import (
 // members, so those of several ingesters overlap.
 type modelIngester struct {
 	*server
+	group      int
 	isStopping atomic.Bool
 	flushCPU   time.Duration
 }
 
-func (in *installation) newIngester(number int) *modelIngester {
+func (in *installation) newIngester(number, group int) *modelIngester {
 	name := fmt.Sprint("ingester-", number)
-	m := &modelIngester{server: in.processes([]string{writerRoles}, "-ingester.lifecycler.ID="+name, "-pyroscopedb.data-path="+filepath.Join(in.dir, name))}
+	m := &modelIngester{group: group, server: in.processes([]string{writerRoles}, "-ingester.lifecycler.ID="+name, "-pyroscopedb.data-path="+filepath.Join(in.dir, name))}
 	var uncounted usageMeter
 	in.bucket.serveThrough(m.server, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if m.isStopping.Load() {
@@ -36,7 +37,7 @@ func (m *modelIngester) beginFlush(services []int, at time.Time) {
 	m.awaitFlush()
 	var uploads []upload
 	for _, service := range services {
-		uploads = append(uploads, modelProfile(m.bench.seed, modelServiceName(service), at))
+		uploads = append(uploads, modelProfile(m.bench.seed, modelServiceName(service), m.group, at))
 	}
 	m.start(withoutCompaction)
 	m.mustPush(uploads...)

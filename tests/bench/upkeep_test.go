@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"encoding/json"
+	"io"
 	"slices"
 	"strings"
 	"testing"
@@ -34,6 +35,13 @@ func TestTheGeneratedHistoryCoversAllNamesAndHours(t *testing.T) {
 			t.Errorf("got %+v after the name %q", b, from)
 		}
 		from = b.Shard.Until
+	}
+}
+
+func TestThinningKeepsTheLastDaysWhole(t *testing.T) {
+	ids := generatedHistory{days: 10, blocksPerDay: 20, thinning: 10, end: testEnd}.writeJSON(io.Discard, randomFor(1))
+	if want := 7*2 + fullDays*20; len(ids) != want {
+		t.Errorf("got %d blocks, want %d", len(ids), want)
 	}
 }
 
