@@ -186,7 +186,10 @@ fn a_growth_in_many_functions_is_a_regression_from_a_tenth_if_the_traffic_is_equ
             let nanos = |number: usize| (385.0 + number as f64) * 1e7 * factors[number % 3];
             let rows = Vec::from_iter(stacks.iter().enumerate().map(|(number, stack)| (&stack[..], "", nanos(number))));
             for minute in minutes.step_by(STEP as usize) {
-                scene.post(&name, minute, ["cpu", "nanoseconds"], &rows);
+                for pod in ["a", "b"] {
+                    let of_pod = format!("{service}{{version={version},pod={pod}{version}}}");
+                    scene.post(&of_pod, minute, ["cpu", "nanoseconds"], &rows);
+                }
                 if service != "uncounted" {
                     scene.post(&name, minute, ["requests", "count"], &[(&["requests"][..], "", 10_000.0)]);
                 }

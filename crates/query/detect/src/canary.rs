@@ -9,7 +9,7 @@
 //!
 //! So a canary with 1.3 cores beside two pods with 1.0 is a finding, and beside pods with 0.8 and 1.2 it is none.
 //!
-//! If the shares show a [spread growth](Deploy::spread_change), a slower machine cannot be the reason. The cost then only has to
+//! If the shares show a [spread growth](Deploy::spread_change), one slower machine cannot be the reason. The cost then only has to
 //! confirm that growth, and [`CLEARLY_MORE`] is enough.
 
 use std::sync::Arc;
@@ -28,7 +28,7 @@ use crate::fleet::{Fleet, Load};
 use crate::function_shares::FunctionShares;
 use crate::history::{History, HistoryScope};
 use crate::reader::Reader;
-use crate::statistics::{CLEAR_SCORE, LIKELY_SCORE};
+use crate::statistics::CLEAR_SCORE;
 
 /// A version that is slower in all functions must cost this much more. Machines and processes of equal code differ by
 /// less, so a canary that needs a sixth more may only run on an older node.
@@ -53,8 +53,7 @@ pub(crate) async fn slower_everywhere<H: History>(
         return Ok(None);
     }
     let Some(error) = standard_error(reader, &overlap).await? else { return Ok(None) };
-    let min_score = if deploy.spread_change.is_some() { LIKELY_SCORE } else { CLEAR_SCORE };
-    let is_clear = change.ln_1p() >= min_score * error;
+    let is_clear = change.ln_1p() >= CLEAR_SCORE * error;
     Ok(is_clear.then(|| overlap.finding(change, error)))
 }
 

@@ -126,11 +126,11 @@ impl Contrast {
         };
         let spread = proposal.spread_growth();
         let hypotheses = contrast.hypotheses(reader, proposal);
-        contrast.spread = spread;
         contrast.runtime = contrast.runtime_beside(&hypotheses, &trees, &is_runtime);
         // The instances are read next, and need the memory.
         drop(trees);
         contrast.suspects = instances::confirm(reader, grid, &contrast, hypotheses).await?;
+        contrast.spread = spread::confirm(reader, grid, &contrast, spread).await?;
         drop_explained_runtime(&mut contrast.suspects);
         Ok(contrast)
     }

@@ -100,6 +100,8 @@ pub async fn detect<H: History>(
         Method::Growth => growth::regressions(&mut reader, &fleet).await?,
     };
     detection.regressions = with_effects(select(joined(detection.regressions), measure.method, from_ms));
+    // The last deploy of a service that has stopped gets no older, so waiting for it would not help.
+    detection.deploy_age_ms.take_if(|_| until_ms - fleet.whole.until_ms > deploys::MIN_AGE_MS + fleet.profile_ms);
     detection.notices = select(detection.notices, measure.method, from_ms);
     detection.young = select(joined(detection.young), measure.method, from_ms);
     detection.young.retain(|young| !detection.regressions.iter().any(|known| is_part_of(young, known)));
@@ -180,7 +182,7 @@ async fn of_shares<H: History>(
         Sufficiency::Enough if deploys.running.is_some_and(|deploy| deploy.lacks_samples) => Sufficiency::IdleDeploy,
         other => other,
     };
-    grid.remove_cells(|scope| deploys.warm_ups.dominate(scope));
+    grid.remove_cells(|span, scope| deploys.warm_ups.dominate(span, scope));
     let mut found = deploys::regressions(reader, fleet, &grid, &deploys.compared).await?;
     let steps = steps::find(reader, windows, &grid, &deploys).await?;
     found.extend(steps.lasting);

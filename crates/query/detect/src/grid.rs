@@ -71,9 +71,10 @@ impl Grid {
         Ok(Grid { step_ms, cells, mixes, costs })
     }
 
-    pub(crate) fn remove_cells(&mut self, is_removed: impl Fn(&HistoryScope) -> bool) {
+    /// `is_removed` also gets the index of the span with the most instances in a cell.
+    pub(crate) fn remove_cells(&mut self, is_removed: impl Fn(usize, &HistoryScope) -> bool) {
         for at in (0..self.cells.len()).rev() {
-            if is_removed(&self.cells[at].scope) {
+            if is_removed(self.mixes[at].span, &self.cells[at].scope) {
                 self.cells.remove(at);
                 self.mixes.remove(at);
                 self.costs.remove(at);

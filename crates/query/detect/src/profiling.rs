@@ -1,7 +1,7 @@
 //! Finds the stacks that are the work of a profiler or of its agent.
 //!
-//! A library that a profiler calls works for it. One that an agent calls may only be traced, and own code answers for its calls of
-//! an agent. An SDK also calls the own code to which it gives labels, which is no work of the profiler.
+//! In a thread of a profiler, all libraries work for it. A library that an agent calls may only be traced, and one below a profiler
+//! that the program has called may only get labels. Own code is never profiling, and answers for its calls of an agent.
 
 use flamestore_flamegraph::Tree;
 use flamestore_model::frame::{CodeKind, is_agent, is_profiler};
@@ -9,10 +9,14 @@ use flamestore_model::frame::{CodeKind, is_agent, is_profiler};
 /// The code for which a frame works.
 #[derive(Clone, Copy, PartialEq)]
 enum Client {
+    /// Only the runtime and the standard library are above it.
+    Thread,
     Own,
     Library,
     Agent,
     Profiler,
+    /// A profiler that the program has called.
+    CalledProfiler,
 }
 
 /// Returns for each node whether the stacks that end in it are profiling. The tree must have origins.
@@ -25,19 +29,23 @@ pub fn profiling_nodes(tree: &Tree) -> Vec<bool> {
     for (node, parent) in tree.parents().iter().enumerate().skip(1).rev() {
         leads_to_own_code[*parent as usize] |= leads_to_own_code[node];
     }
-    let mut clients = vec![Client::Library; is_own.len()];
+    let mut clients = vec![Client::Thread; is_own.len()];
     for node in 1..clients.len() {
         clients[node] = match clients[tree.parents()[node] as usize] {
             _ if is_own[node] => Client::Own,
-            client if leads_to_own_code[node] || client == Client::Profiler => client,
-            _ if is_of_profiler[node] => Client::Profiler,
+            Client::Profiler => Client::Profiler,
+            Client::Thread | Client::Agent if is_of_profiler[node] && !leads_to_own_code[node] => Client::Profiler,
+            _ if is_of_profiler[node] && !leads_to_own_code[node] => Client::CalledProfiler,
             Client::Own => Client::Own,
-            _ if is_of_agent[node] => Client::Agent,
+            _ if is_of_agent[node] && !leads_to_own_code[node] => Client::Agent,
             _ if is_library[node] => Client::Library,
             client => client,
         };
     }
-    clients.into_iter().map(|client| matches!(client, Client::Agent | Client::Profiler)).collect()
+    clients
+        .into_iter()
+        .map(|client| matches!(client, Client::Agent | Client::Profiler | Client::CalledProfiler))
+        .collect()
 }
 
 #[cfg(test)]
@@ -52,6 +60,10 @@ mod tests {
         for (stack, expected) in [
             ("main.serve;github.com/grafana/pyroscope-go.TagWrapper;runtime/pprof.Labels", [false, true, true]),
             ("main.serve;github.com/grafana/pyroscope-go.TagWrapper;main.list", [false; 3]),
+            (
+                "main.serve;github.com/grafana/pyroscope-go.TagWrapper;github.com/yuin/goldmark.Convert",
+                [false, true, false],
+            ),
             ("main.serve;github.com/DataDog/dd-trace-go/v2/tracer.StartSpan;time.Now", [false; 3]),
             ("runtime.goexit;github.com/DataDog/dd-trace-go/v2/tracer.flush;time.Now", [false, true, true]),
         ] {

@@ -26,7 +26,7 @@ const CHI_SQUARED_AT_QUANTILE: f64 = 1.323;
 const QUANTILE_ERROR: f64 = 1.9;
 /// A function with fewer samples gets a margin on its variance of sampling. If it has 20 in each pod, chance alone can
 /// make the pods seem to differ by far more than they do.
-const FEW_SAMPLES: f64 = 100.0;
+pub(crate) const FEW_SAMPLES: f64 = 100.0;
 /// Fewer differences give no variance. Among three, one step would decide the quantile.
 pub(crate) const MIN_DIFFERENCES: usize = 4;
 

@@ -13,13 +13,13 @@ use std::sync::Arc;
 use flamestore_compare::{MIN_CAUSE, Side, Sides};
 
 use super::hypothesis::Hypothesis;
-use super::scatter::common_shares;
+use super::scatter::median_ratio;
 use super::{Contrast, GROSS_RATIO};
 use crate::function_shares::{FunctionShares, Key, Portion};
 use crate::grid::Grid;
 use crate::history::History;
 use crate::reader::Reader;
-use crate::statistics::{CERTAIN_SCORE, LIKELY_SCORE, MAX_PART_OF_RISE, MIN_DIFFERENCES, Share, variance_within};
+use crate::statistics::{CERTAIN_SCORE, LIKELY_SCORE, MAX_PART_OF_RISE, Share, variance_within};
 use crate::suspect::Suspect;
 
 /// Maximum number of the instances of a side that are read for the tests.
@@ -220,26 +220,7 @@ impl Instances {
 /// Returns how much of an instance is the usual work of its side. Work that only some instances have, such as the job
 /// of a leader, lowers the shares of all other functions there.
 fn usual_part(side: &FunctionShares, instance: &FunctionShares) -> f64 {
-    let pairs = common_shares(side, instance, Key::is_self_value);
-    let has_enough = pairs.len() >= MIN_DIFFERENCES;
-    match weighted_median_ratio(pairs) {
-        Some(part) if has_enough && part.ln().abs() >= MIN_OTHER_WORK => part,
-        _ => 1.0,
-    }
-}
-
-/// Each pair is weighted by its first share, because a single handler can have most of the functions.
-pub(super) fn weighted_median_ratio(mut pairs: Vec<[Share; 2]>) -> Option<f64> {
-    let ratio = |[usual, share]: &[Share; 2]| share.value / usual.value;
-    pairs.sort_by(|a, b| ratio(a).total_cmp(&ratio(b)));
-    let mut remaining = pairs.iter().map(|[usual, _]| usual.value).sum::<f64>() / 2.0;
-    for pair @ [usual, _] in &pairs {
-        remaining -= usual.value;
-        if remaining <= 0.0 {
-            return Some(ratio(pair));
-        }
-    }
-    None
+    median_ratio(side, instance).filter(|part| part.ln().abs() >= MIN_OTHER_WORK).unwrap_or(1.0)
 }
 
 impl ProcessDifference {

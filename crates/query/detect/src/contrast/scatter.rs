@@ -10,7 +10,7 @@ use super::MAX_CAUSES;
 use super::proposal::{Proposal, keys_of};
 use crate::cause_site::lost_share;
 use crate::function_shares::{FunctionShares, Key, values_without};
-use crate::statistics::{Share, excess_variance};
+use crate::statistics::{FEW_SAMPLES, MIN_DIFFERENCES, Share, excess_variance};
 use crate::suspect::Suspect;
 
 /// A cause may be old work if its caller has lost code with this part of its change. So a new `encode` with 4 % is
@@ -35,7 +35,8 @@ impl Proposal<'_> {
         let mut changed = Vec::from_iter(gross.take(MAX_CAUSES).flat_map(keys_of));
         changed.extend(keys);
         let rest = Sides::from_fn(|side| self.program_without(side, &changed));
-        let variance = |is_wanted| excess_variance(common_shares(&rest.before, &rest.after, is_wanted));
+        let variance =
+            |is_wanted| excess_variance(common_shares(&rest.before, &rest.after, is_wanted, SCATTER_SHARES.start));
         // Self values vary more than totals. That matters for stacks that end in one function, and averages out over
         // many.
         variance(Key::is_total).max(variance(Key::is_self_value) * self.concentration(keys))
@@ -91,13 +92,36 @@ impl Proposal<'_> {
     }
 }
 
+/// Returns the median ratio between the shares of the self values in two trees, unless they have too few in common.
+///
+/// Each is weighted by its first share, because a single handler can have most of the functions. Small ones count as far as they have
+/// enough samples: in a flat profile, one job can outweigh all large ones.
+pub(super) fn median_ratio(left: &FunctionShares, right: &FunctionShares) -> Option<f64> {
+    let min_share = SCATTER_SHARES.start.min(FEW_SAMPLES / left.samples.min(right.samples));
+    let mut pairs = common_shares(left, right, Key::is_self_value, min_share);
+    if pairs.len() < MIN_DIFFERENCES {
+        return None;
+    }
+    let ratio = |[usual, share]: &[Share; 2]| share.value / usual.value;
+    pairs.sort_by(|a, b| ratio(a).total_cmp(&ratio(b)));
+    let mut remaining = pairs.iter().map(|[usual, _]| usual.value).sum::<f64>() / 2.0;
+    for pair @ [usual, _] in &pairs {
+        remaining -= usual.value;
+        if remaining <= 0.0 {
+            return Some(ratio(pair));
+        }
+    }
+    None
+}
+
 /// Returns the shares that the larger functions of one tree have in it and in another one.
-pub(super) fn common_shares(
+fn common_shares(
     left: &FunctionShares,
     right: &FunctionShares,
     is_wanted: fn(Key) -> bool,
+    min_share: f64,
 ) -> Vec<[Share; 2]> {
-    let keys = left.iter().filter(|(key, share)| is_wanted(*key) && SCATTER_SHARES.contains(share));
+    let keys = left.iter().filter(|(key, share)| is_wanted(*key) && (min_share..SCATTER_SHARES.end).contains(share));
     let mut pairs: Vec<[Share; 2]> = keys.map(|(key, _)| [left.share(&[key]), right.share(&[key])]).collect();
     // Renamed functions have no counterpart, and a chain of functions with the same stacks counts once.
     pairs.retain(|[_, other]| other.value > 0.0);
@@ -120,7 +144,7 @@ mod tests {
             merger.add_child(main, &format!("f{samples}"), samples);
         }
         let shares = FunctionShares::without(&merger.finish(), &[], 1.0);
-        let used = common_shares(&shares, &shares, Key::is_total).into_iter();
+        let used = common_shares(&shares, &shares, Key::is_total, SCATTER_SHARES.start).into_iter();
         assert_eq!(Vec::from_iter(used.map(|[share, _]| (1000.0 * share.value).round())), [6.0, 440.0, 550.0]);
     }
 }

@@ -1,8 +1,9 @@
 //! Measures a growth that is *spread*: many functions have grown against the others, and each can be too uncertain for a
 //! cause.
 //!
-//! More load and a slower machine raise all functions alike, so neither explains it. Another mix of requests can. So it
-//! becomes a finding only if a [canary](crate::canary) or [counts of requests](crate::unexplained) confirm its cost.
+//! More load raises all functions alike, so it explains none. One node can slow down only some functions, as a neighbour that takes
+//! the cache does, so several instances must have it. Another mix of requests can explain it too. So it becomes a finding only if a
+//! [canary](crate::canary) or [counts of requests](crate::unexplained) confirm its cost.
 //!
 //! The self value of the median function shows the load and the machine. The growth of the program beyond that is spread.
 //!
@@ -15,32 +16,31 @@
 use flamestore_compare::Sides;
 use flamestore_report::regressions::ALL_FUNCTIONS;
 
-use super::instances::weighted_median_ratio;
+use super::hypothesis::Hypothesis;
 use super::proposal::Proposal;
-use super::scatter::common_shares;
-use super::{CLEARLY_MORE, MIN_DEVIATION};
+use super::scatter::median_ratio;
+use super::{CLEARLY_MORE, Contrast, instances};
 use crate::cause_site::Site;
 use crate::function_shares::{FunctionShares, Key, Portion};
-use crate::statistics::{CERTAIN_SCORE, LIKELY_SCORE, MIN_DIFFERENCES, Share};
+use crate::grid::Grid;
+use crate::history::History;
+use crate::reader::Reader;
+use crate::statistics::{CERTAIN_SCORE, LIKELY_SCORE, Share};
 use crate::suspect::Suspect;
 
 impl Proposal<'_> {
-    /// Returns the functions that a deploy has made slower as one suspect, if all of these hold:
+    /// Returns the functions that a deploy has made slower as one hypothesis, if all of these hold:
     ///
     /// - The program has grown by [`CLEARLY_MORE`] against its median function. The runtime and a profiler do not count, because
     ///   they need more on a busy machine and in a young process.
     /// - That exceeds sampling, and the variation of the slower functions over time.
     /// - The other functions scatter by less than the growth. Otherwise their median is uncertain.
-    pub(super) fn spread_growth(&self) -> Option<Suspect> {
+    pub(super) fn spread_growth(&self) -> Option<Hypothesis> {
         if !self.contrast.is_of_deploy() {
             return None;
         }
         let program = Sides::from_fn(|side| self.program_without(side, &[]));
-        let pairs = common_shares(&program.before, &program.after, Key::is_self_value);
-        if pairs.len() < MIN_DIFFERENCES {
-            return None;
-        }
-        let growth = 1.0 / weighted_median_ratio(pairs)? - 1.0;
+        let growth = 1.0 / median_ratio(&program.before, &program.after)? - 1.0;
         let change = growth * program.before.total / self.contrast.totals().before;
         if change < CLEARLY_MORE {
             return None;
@@ -48,13 +48,10 @@ impl Proposal<'_> {
         let keys = risen_self_values(&program);
         let shares = self.contrast.shares_of(&keys);
         let grown = Share { value: (shares.before.value + change) / (1.0 + change), ..shares.after };
-        let variance = self.variance_over_time(Portion::from(&keys)) + MIN_DEVIATION.powi(2);
-        let is_certain = shares.after.value > shares.before.value
-            && shares.before.score(grown, variance) >= CERTAIN_SCORE
-            && self.scatter_beside(&keys).sqrt() < growth;
-        is_certain.then(|| Suspect {
+        let is_spread = shares.after.value > shares.before.value && self.scatter_beside(&keys).sqrt() < growth;
+        let suspect = Suspect {
             function: ALL_FUNCTIONS.into(),
-            keys,
+            keys: keys.clone(),
             beside: Vec::new(),
             levels: shares.map(|share| share.value),
             change,
@@ -63,11 +60,34 @@ impl Proposal<'_> {
             has_runtime_stacks: false,
             caller_change: 0.0,
             shares: shares.map(|share| share.estimate(0.0)),
-            is_certain,
+            is_certain: true,
             affected: 1.0,
             instance_variance: 0.0,
-        })
+        };
+        let hypothesis = Hypothesis {
+            names: Sides::from_fn(|_| suspect.function.clone()),
+            suspect,
+            variance: self.variance_over_time(Portion::from(&keys)),
+            function_keys: keys,
+            replaced: 0.0,
+            function_change: change,
+            is_fallback: false,
+            min_score: CERTAIN_SCORE,
+            shares: Sides { before: shares.before, after: grown },
+        };
+        (is_spread && hypothesis.is_significant()).then_some(hypothesis)
     }
+}
+
+/// Returns a spread growth that exceeds the variation between instances, and that several of them have.
+pub(super) async fn confirm<H: History>(
+    reader: &mut Reader<'_, H>,
+    grid: &Grid,
+    contrast: &Contrast,
+    spread: Option<Hypothesis>,
+) -> Result<Option<Suspect>, H::Error> {
+    let confirmed = instances::confirm(reader, grid, contrast, Vec::from_iter(spread)).await?.pop();
+    Ok(confirmed.filter(|suspect| (suspect.affected * contrast.windows.after.load.instances()).round() > 1.0))
 }
 
 /// Self values do not overlap, so their shares add up.

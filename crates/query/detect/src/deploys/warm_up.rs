@@ -128,12 +128,12 @@ impl WarmUps {
         parts
     }
 
-    /// Returns whether one warm-up has more than half of a time. Its shares would look like variation, like a step, or like the end
+    /// Returns whether one warm-up of a span has more than half of a time. Its shares would look like variation, like a step, or like the end
     /// of a regression.
-    pub(crate) fn dominate(&self, scope: &HistoryScope) -> bool {
+    pub(crate) fn dominate(&self, span: usize, scope: &HistoryScope) -> bool {
         let shared_ms =
             |cold: &ColdTime| cold.range_ms.end.min(scope.until_ms) - cold.range_ms.start.max(scope.from_ms);
-        self.0.iter().any(|cold| 2 * shared_ms(cold) > scope.length())
+        self.0.iter().any(|cold| cold.span == span && 2 * shared_ms(cold) > scope.length())
     }
 
     pub(crate) fn includes(&self, time_ms: i64) -> bool {

@@ -9,7 +9,7 @@ use flamestore_model::time::HOUR_MS;
 use serde::{Deserialize, Serialize};
 
 use super::checkpoints::DueCheckpoint;
-use crate::canary;
+use crate::contrast::CLEARLY_MORE;
 use crate::deploys::MIN_AGE_MS;
 use crate::deploys::replacements::{has_turnover, replacements};
 use crate::fleet::Fleet;
@@ -50,7 +50,7 @@ impl RestartCheck {
             return Ok(false);
         };
         let cost = fleet.load(&fleet.whole, until_ms - MIN_AGE_MS, until_ms).per_instance();
-        Ok(has_slower_function || cost >= (1.0 + canary::MIN_CHANGE) * self.previous_cost)
+        Ok(has_slower_function || cost >= (1.0 + CLEARLY_MORE) * self.previous_cost)
     }
 
     /// Remembers a new restart if the timeline has one version and exactly one replacement. Several versions are a deploy, and

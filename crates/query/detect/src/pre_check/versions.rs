@@ -5,9 +5,10 @@ use flamestore_model::time::HOUR_MS;
 use serde::{Deserialize, Serialize};
 
 use super::checkpoints::DueCheckpoint;
+use crate::contrast::CLEARLY_MORE;
+use crate::deploys;
 use crate::fleet::{Fleet, VersionSpan};
 use crate::history::{History, HistoryScope, ValueMeaning};
-use crate::{canary, deploys};
 
 /// Maximum number of remembered versions.
 const MAX_VERSIONS: usize = 16;
@@ -97,7 +98,7 @@ impl RunningVersion {
     fn costs_more_than(&self, previous: &str, fleet: &Fleet, until_ms: i64) -> bool {
         let old = recent_cost(fleet, previous, until_ms).or(self.previous_cost);
         let new = recent_cost(fleet, &self.version, until_ms);
-        old.zip(new).is_some_and(|(old, new)| new / old - 1.0 >= canary::MIN_CHANGE)
+        old.zip(new).is_some_and(|(old, new)| new / old - 1.0 >= CLEARLY_MORE)
     }
 }
 

@@ -1,10 +1,10 @@
 //! The states in which a service is not judged, so that a gate waits.
 
-use flamestore_detect::Sufficiency;
+use flamestore_detect::{Sufficiency, detect};
 
 use crate::generator::HOUR;
-use crate::script::{Script, Stacks, within};
-use crate::service::{MINUTE_MS, SHARES};
+use crate::script::{MAX_BYTES, Script, Stacks, ms, within};
+use crate::service::{MINUTE_MS, SHARES, now};
 
 #[test]
 fn a_service_with_one_sample_a_minute_lacks_samples_and_not_time() {
@@ -38,7 +38,7 @@ fn a_canary_with_too_few_samples_is_not_judged_at_any_age() {
 }
 
 #[test]
-fn a_deploy_and_a_restart_have_an_age_and_a_rollback_has_none() {
+fn a_deploy_and_a_restart_have_an_age_unless_they_are_a_rollback_or_have_stopped() {
     let minutes = |versions: &[&str]| {
         let mut script = Script::new(SHARES);
         for (at, version) in versions.iter().enumerate() {
@@ -47,6 +47,11 @@ fn a_deploy_and_a_restart_have_an_age_and_a_rollback_has_none() {
         }
         script.detect().deploy_age_ms.map(|age_ms| age_ms / MINUTE_MS)
     };
+    let stopped =
+        Script::new(SHARES)
+            .pods(2, "1", 0..HOUR, |_| Stacks::usual(1.0))
+            .pods(2, "2", HOUR..HOUR + 7, |_| Stacks::usual(1.0));
+    assert_eq!(now(detect(&stopped, stopped.measure(), ms(0), ms(2 * HOUR), MAX_BYTES)).deploy_age_ms, None);
     assert_eq!([minutes(&["1", "2"]), minutes(&["1", "1"]), minutes(&["1", "2", "1"])], [Some(7), Some(7), None]);
 }
 

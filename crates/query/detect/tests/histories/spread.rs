@@ -17,8 +17,21 @@ fn handlers(load: f64, gain: f64) -> Stacks {
     })
 }
 
+fn beside_old_pods() -> Script {
+    Script::new(SHARES).pods(4, "1", 0..END, |_| handlers(1.0, 0.0))
+}
+
 fn canary(load: f64, gain: f64) -> Script {
-    Script::new(SHARES).pods(2, "1", 0..END, |_| handlers(1.0, 0.0)).pods(1, "2", DEPLOY..END, |_| handlers(load, gain))
+    beside_old_pods().pods(2, "2", DEPLOY..END, |_| handlers(load, gain))
+}
+
+#[test]
+fn a_spread_growth_in_one_new_pod_may_be_that_of_its_node() {
+    let alone = || beside_old_pods().pods(1, "2", DEPLOY..END, |_| handlers(1.0, 0.54));
+    assert_eq!(alone().detect().regressions, []);
+    let detection = alone().pods(1, "2", DEPLOY..END, |_| handlers(1.0, 0.18)).detect();
+    assert_eq!(detection.regressions, []);
+    assert_eq!(detection.unexplained[0].measured.unwrap().at_equal_load, None);
 }
 
 #[test]
