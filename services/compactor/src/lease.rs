@@ -257,9 +257,9 @@ impl Leases {
         true
     }
 
-    /// Releases the lease of a failed job, so that another compactor can do it. The last term is deleted first: if a
-    /// crash interrupts this, the remaining terms expire earlier. The lease of a finished job is not released but
-    /// deleted by the cleanup, because others may not know yet that the job is done.
+    /// Releases a lease, so that another compactor can do the job. The last term is deleted first: if a crash interrupts
+    /// this, the remaining terms expire earlier. The lease of a finished merge is not released but deleted by the cleanup,
+    /// because others may not know yet that it is done.
     pub async fn release(&self, lease: &Lease) {
         for term in (lease.first..=lease.last.load(Ordering::Relaxed)).rev() {
             if let Err(fault) = self.bucket.delete(&key(&lease.tenant, lease.job, term)).await {

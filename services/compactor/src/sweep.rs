@@ -12,7 +12,7 @@ use flamestore_block::ulid::block_id;
 use flamestore_block::upload::SAFE_UPLOAD_TIME;
 use flamestore_block::{Meta, Ulid};
 use flamestore_index::{Dead, Index, Snapshot, View};
-use flamestore_model::{Fault, TenantId};
+use flamestore_model::{Fault, TenantId, TimeRange};
 use futures::future::try_join_all;
 use futures::{StreamExt, TryStreamExt, stream};
 
@@ -25,6 +25,8 @@ pub const BATCH_BLOCKS: usize = 256;
 pub(crate) const PARALLEL_FOLDERS: usize = 16;
 /// Number of concurrent deletions in each folder. All folders together take a quarter of the bucket's request slots.
 const PARALLEL_OBJECTS: usize = 4;
+/// An edit of this range loads no manifest, so its cost does not depend on the history. No manifest has dead blocks.
+const AFTER_ALL_BLOCKS: TimeRange = TimeRange { from_nanos: i64::MAX, to_nanos: i64::MAX };
 /// Maximum number of objects of a block, with a reserve for later versions.
 const MAX_OBJECTS: usize = 64;
 /// Time after its last object in which a compaction may still commit a block.
@@ -82,9 +84,9 @@ impl Compactor {
     /// Since `view`, another compactor may have deleted blocks of the batch, or restored them after a corrected retention.
     async fn sweep_batch(&self, index: &Index, view: &View, batch: &[&Dead], swept: &mut Swept) -> Result<(), Fault> {
         let ids: BTreeSet<Ulid> = batch.iter().map(|dead| dead.ulid).collect();
-        let mut still_due = index.latest().await?.snapshot?.dead;
-        still_due.retain(|dead| ids.contains(&dead.ulid) && self.is_due(dead));
-        self.delete_marked(index, view, &Vec::from_iter(&still_due), swept).await
+        let root = index.latest_root().await??;
+        let still_due = Vec::from_iter(root.dead().iter().filter(|dead| ids.contains(&dead.ulid) && self.is_due(dead)));
+        self.delete_marked(index, view, &still_due, swept).await
     }
 
     async fn delete_marked(&self, index: &Index, view: &View, due: &[&Dead], swept: &mut Swept) -> Result<(), Fault> {
@@ -107,7 +109,7 @@ impl Compactor {
             snapshot.dead.retain(|dead| !deleted.contains(&dead.ulid));
             Ok(())
         };
-        last.and(self.admin.edit(index, view, forget).await.map(drop))
+        last.and(self.admin.edit_within(index, view, AFTER_ALL_BLOCKS, forget).await)
     }
 
     /// Deletes blocks that the index does not list, if they are old enough that no process is still writing or about to
@@ -119,15 +121,18 @@ impl Compactor {
         let is_needed = |meta: &&Meta| !meta.sources.is_empty() && meta.sources.iter().all(counts);
         let orphans = view.orphans.iter().filter(|meta| !is_needed(meta)).map(|meta| meta.ulid);
         let unlisted: Vec<Ulid> = orphans.chain(view.partial.iter().copied()).collect();
-        let abandoned: Vec<Orphan> = stream::iter(self.with_delays(tenant, view, unlisted).await)
-            .map(|orphan| async move { Ok::<_, Fault>(self.is_old(tenant, orphan).await?.then_some(orphan)) })
-            .buffered(PARALLEL_FOLDERS)
-            .try_collect::<Vec<_>>()
-            .await?
-            .into_iter()
-            .flatten()
-            .collect();
+        let mut abandoned = Vec::new();
         let mut last = Ok(());
+        let mut checks = stream::iter(self.with_delays(tenant, view, unlisted).await)
+            .map(|orphan| async move { (orphan, self.is_old(tenant, orphan).await) })
+            .buffered(PARALLEL_FOLDERS);
+        while let Some((orphan, is_old)) = checks.next().await {
+            match is_old {
+                Ok(true) => abandoned.push(orphan),
+                Ok(false) => {}
+                Err(fault) => last = Err(fault),
+            }
+        }
         for batch in abandoned.chunks(BATCH_BLOCKS) {
             // A rebuilt index may list a block in the meantime.
             let _publishing = self.admin.publish_lock.lock().await;

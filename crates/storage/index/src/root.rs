@@ -11,7 +11,7 @@ use crate::deletion::Deletion;
 use crate::losses::Loss;
 use crate::manifest::Settled;
 use crate::retired::Retired;
-use crate::snapshot::Snapshot;
+use crate::snapshot::{Dead, Snapshot};
 use crate::writers::Writer;
 
 /// The numbered object of a snapshot. Its size does not depend on the length of the history.
@@ -77,6 +77,10 @@ impl Root {
 
     pub fn end_retirement(&mut self, ingester: &str) {
         self.open.end_retirement(ingester);
+    }
+
+    pub fn dead(&self) -> &[Dead] {
+        &self.open.dead
     }
 
     pub fn losses(&self) -> &[Loss] {
