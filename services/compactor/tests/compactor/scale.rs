@@ -109,17 +109,18 @@ impl BucketObserver for Traffic {
 async fn work_by_level(ingesters: u64) -> Vec<[u64; 4]> {
     let mut world = fleet(ingesters, 4).await;
     let flushed = live(&world, 0).await.len();
-    world.clock.advance(Duration::from_hours(5));
+    // So long after the last profile, no summaries of five minutes read the blocks.
+    world.clock.advance(Duration::from_hours(8));
     let mut work = Vec::new();
     // A range that has not ended holds back the later levels.
     let up_to_level: [fn(&mut CompactorConfig); 3] = [
         |config| {
             scaled(config);
-            config.plan.ranges[1..].fill(Duration::from_hours(8));
+            config.plan.ranges[1..].fill(Duration::from_hours(16));
         },
         |config| {
             scaled(config);
-            config.plan.ranges[2] = Duration::from_hours(8);
+            config.plan.ranges[2] = Duration::from_hours(16);
         },
         scaled,
     ];
