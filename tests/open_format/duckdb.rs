@@ -2,8 +2,9 @@
 
 use std::path::PathBuf;
 
+use flamestore_clock::{Clock, SystemClock};
 use flamestore_tests::stores::{BUCKET, S3};
-use flamestore_tests::tools;
+use flamestore_tests::{Server, tools, until};
 use serde_json::json;
 
 use super::lived::lived;
@@ -24,6 +25,37 @@ fn duckdb_returns_the_same_results_as_the_server() {
     let lived = lived(&[]);
     let tenant = lived.server.bucket().join("anonymous");
     lived.check(&answer(python("by_duckdb.py").arg(document()).arg(tenant).arg("shop")));
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn duckdb_finds_the_blocks_in_manifests() {
+    if !tools::python_has("duckdb") {
+        return;
+    }
+    let mut server = Server::start(&["-validation.reject-older-than=0", "-compactor.blocks-retention-period=100d"]);
+    let now = SystemClock::default().now_nanos() / 1_000_000_000;
+    for age in 0..40 {
+        assert_eq!(server.client().push_folded("shop", now - age * 86_400, "main 1\n").expect("an answer").0, 200);
+    }
+    server.stop();
+    server.start_again();
+    let tenant = server.bucket().join("anonymous");
+    let starting_with = |prefix: &str| {
+        let entries = std::fs::read_dir(tenant.join("index")).into_iter().flatten().flatten();
+        let mut paths = Vec::from_iter(entries.map(|entry| entry.path()));
+        paths.retain(|path| path.file_name().is_some_and(|name| name.to_string_lossy().starts_with(prefix)));
+        paths.sort();
+        paths
+    };
+    until("a list of ids", || starting_with("live-").pop().ok_or_else(|| server.log()));
+    server.stop();
+    // Earlier snapshots have all blocks, and a cleanup deletes them after an hour.
+    for earlier in starting_with("0").iter().rev().skip(1) {
+        std::fs::remove_file(earlier).expect("a snapshot");
+    }
+    let found = answer(python("by_duckdb.py").arg(document()).arg(&tenant).arg("shop"));
+    assert_eq!(found["flame"], json!({ "main": 40 * 10_000_000 }));
 }
 
 #[test]
