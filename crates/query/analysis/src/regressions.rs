@@ -121,8 +121,16 @@ pub(crate) async fn examine(session: &Session, examined: ExamineRequest) -> Resu
     described
         .traffic
         .retain(|remark| !subject.is_further_measure && is_selected(&remark.version_label, &remark.version));
-    let Described { found, young, sufficiency, deploy_age_ms, has_more_episodes, notices_error, load_change, traffic: remarks } =
-        described;
+    let Described {
+        found,
+        young,
+        sufficiency,
+        deploy_age_ms,
+        has_more_episodes,
+        notices_error,
+        load_change,
+        traffic: remarks,
+    } = described;
     let assumes_restart = found.iter().any(|(finding, _)| finding.leak().is_some_and(|leak| leak.assumes_restart));
     let all_have_requests = load_change.is_none() && found.iter().all(|(_, one)| one.requests.is_some());
     let mut all: Vec<Regression> = Vec::new();
