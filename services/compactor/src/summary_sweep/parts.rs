@@ -47,11 +47,13 @@ impl<'a> Summaries<'a> {
         self.listed.get(&(folder.period, folder.ulid.unix_ms())).copied()
     }
 
-    /// Returns whether the folder of a draft needs no check. That of a listed summary can have unused attempts, but these
-    /// lack the same deletions as its parts. So they can wait until it is replaced.
-    fn is_in_use(&self, folder: Folder) -> bool {
+    fn is_being_written(&self, folder: Folder) -> bool {
         self.index.summary_drafts.iter().any(|draft| draft.id() == folder.ulid)
-            || self.listed(folder).is_some_and(|it| it.is_divided() && Draft::id_of(it.ulid) == folder.ulid)
+    }
+
+    /// Returns whether the listed summary was made from this draft.
+    fn is_listed(&self, folder: Folder) -> bool {
+        self.listed(folder).is_some_and(|it| it.is_divided() && Draft::id_of(it.ulid) == folder.ulid)
     }
 
     /// Returns the summaries that may name parts in the folder of a draft.
@@ -82,15 +84,19 @@ impl Compactor {
         let known = Summaries::new(snapshot, summaries);
         let mut checked = self.checked_drafts.0.lock().remove(tenant).unwrap_or_default();
         checked.retain(|folder, id| drafts.contains(folder) && known.listed(*folder).is_some_and(|it| it.ulid == *id));
-        let unknown =
-            Vec::from_iter(drafts.into_iter().filter(|it| !known.is_in_use(*it) && !checked.contains_key(it)));
+        let unchecked = drafts.into_iter().filter(|it| !known.is_being_written(*it) && !checked.contains_key(it));
+        // The folder of a listed summary has unused attempts only if its compactor was killed, and these lack the same
+        // deletions as its parts. So a start spreads these checks over several cleanups, the newest first.
+        let (mut of_listed, mut unknown): (Vec<Folder>, Vec<Folder>) = unchecked.partition(|it| known.is_listed(*it));
+        of_listed.sort_by_key(|folder| folder.ulid);
+        unknown.extend(of_listed.into_iter().rev().take(BATCH_FOLDERS));
         let mut awaited = 0;
         for batch in unknown.chunks(BATCH_FOLDERS) {
             let abandoned_ms = self.abandoned_before_ms(tenant).await;
             // A folder exists only after its draft. So this snapshot has the draft, or else what became of it.
             let latest = index.latest().await?.snapshot?;
             let summaries = Summaries::new(&latest, summaries);
-            let unused = Vec::from_iter(batch.iter().copied().filter(|folder| !summaries.is_in_use(*folder)));
+            let unused = Vec::from_iter(batch.iter().copied().filter(|folder| !summaries.is_being_written(*folder)));
             let sweeps =
                 Vec::from_iter(unused.iter().map(|it| self.sweep_draft(tenant, *it, &summaries, abandoned_ms)));
             let found: Vec<Checked> = futures::stream::iter(sweeps).buffered(PARALLEL_FOLDERS).try_collect().await?;
