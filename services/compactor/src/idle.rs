@@ -17,6 +17,7 @@ use flamestore_index::store::{KEEP_SNAPSHOTS, KEEP_SNAPSHOTS_FOR};
 use flamestore_model::TenantId;
 use parking_lot::Mutex;
 
+use crate::index_form::Members;
 use crate::lease::SWEEP_AFTER;
 use crate::metrics::TenantTotals;
 use crate::run::Compactor;
@@ -66,6 +67,8 @@ pub(crate) struct Look {
     store: BTreeSet<Ulid>,
     /// Of profiles and of summaries. Longer ones take marks back.
     retention: [Option<Duration>; 2],
+    /// They decide about the form of the index.
+    members: Members,
 }
 
 impl Idle {
@@ -92,6 +95,7 @@ impl Compactor {
             changes: self.admin.changes(tenant),
             store: self.admin.local_blocks(tenant).into_iter().collect(),
             retention: [limits.retention(), limits.summary_retention_period.enabled()],
+            members: (self.parts.members)(),
         }
     }
 

@@ -54,6 +54,21 @@ fn an_index_has_manifests_only_while_all_members_can_read_them() {
 }
 
 #[test]
+fn an_idle_tenant_is_converted_when_the_members_change() {
+    runtime().block_on(async {
+        let world = filled(|_| {}).await;
+        run_with(&world, Members::WithOld).await;
+        for (members, expected) in [(Members::WithOld, true), (Members::Current, false), (Members::WithOld, true)] {
+            *world.setup.members.lock() = members;
+            for _ in 0..3 {
+                world.compactor().clean_changed(false).await.unwrap();
+            }
+            assert_eq!(is_one_object(&world).await, expected, "{members:?}");
+        }
+    });
+}
+
+#[test]
 fn the_setting_for_a_rollback_converts_an_index_back() {
     runtime().block_on(async {
         let mut world = filled(|_| {}).await;
