@@ -82,9 +82,9 @@ metrics! {
         block_cleanup_last_successful_run_timestamp_seconds: Gauge =
             "pyroscope_compactor_block_cleanup_last_successful_run_timestamp_seconds";
         /// Summaries and parts of summaries that were computed.
-        summary_jobs_total: Counter = "flamestore_compactor_summary_jobs_total";
+        summaries_computed_total: Counter = "flamestore_compactor_summaries_computed_total";
         /// Summaries and parts of summaries that were computed and never used.
-        summary_jobs_discarded_total: Counter = "flamestore_compactor_summary_jobs_discarded_total";
+        summaries_discarded_total: Counter = "flamestore_compactor_summaries_discarded_total";
         /// Summaries of hours that the index had lost, and that a cleanup has listed again. Answers lacked them until then.
         recovered_summaries_total: Counter = "flamestore_compactor_recovered_summaries_total";
         /// Compaction jobs found leased by another compactor.

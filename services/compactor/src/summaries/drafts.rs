@@ -233,7 +233,7 @@ impl Run<'_> {
 
     pub(super) fn report_discarded(&self, jobs: usize) {
         if jobs > 0 {
-            self.compactor.metrics.summary_jobs_discarded_total.inc_by(jobs as u64);
+            self.compactor.metrics.summaries_discarded_total.inc_by(jobs as u64);
             tracing::info!(
                 target: "compactor", tenant = %self.index.tenant(), jobs,
                 "compactor: work on summaries was discarded, because their profiles have expired, the index was replaced, or \

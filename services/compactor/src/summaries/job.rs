@@ -42,12 +42,12 @@ impl Run<'_> {
             Period::Day => Box::pin(self.build_day(info, services, new_hours)).await?,
             Period::FiveMinutes => Box::pin(self.build_recent(info, services)).await?,
         };
-        self.compactor.metrics.summary_jobs_total.inc();
+        self.compactor.metrics.summaries_computed_total.inc();
         // A block that was merged and then deleted during the job looks like a damaged one.
         if built.entry.period == Period::Hour && !built.entry.is_unchanged() {
             let latest = self.index.latest().await?.snapshot?;
             if blocks_in(&self.view.snapshot, inputs, services).any(|block| latest.block(block.ulid).is_none()) {
-                self.compactor.metrics.summary_jobs_discarded_total.inc();
+                self.compactor.metrics.summaries_discarded_total.inc();
                 return Err(Fault::new(Kind::Conflict, "a service has failed while its blocks were replaced"));
             }
         }

@@ -132,7 +132,7 @@ async fn work_for_a_late_profile(services: u64) -> (u64, u64) {
     tenant.pass(40).await;
     let before = crate::summaries::summary_objects(&tenant.world).await;
     let metrics = tenant.world.events.compactor();
-    let jobs_before = metrics.summary_jobs_total.get();
+    let jobs_before = metrics.summaries_computed_total.get();
     tenant.send([105], 4..5).await;
     tenant.pass(40).await;
     tenant.assert_whole().await;
@@ -140,7 +140,7 @@ async fn work_for_a_late_profile(services: u64) -> (u64, u64) {
     assert_eq!(run(&tenant.world, costs("{}", START_MS, START_MS + DAY_MS), true).await.reads.blocks, 0);
     let mut objects: Vec<_> = tenant.world.bucket.list("tenant-0/summaries").try_collect().await.unwrap();
     objects.retain(|object| !before.contains(&object.key));
-    (metrics.summary_jobs_total.get() - jobs_before, objects.iter().map(|object| object.bytes).sum())
+    (metrics.summaries_computed_total.get() - jobs_before, objects.iter().map(|object| object.bytes).sum())
 }
 
 #[test]

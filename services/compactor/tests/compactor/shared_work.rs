@@ -99,7 +99,7 @@ fn merges_and_late_profiles_during_a_job_discard_no_work() {
             tenant.pass(40).await;
             tenant.assert_whole().await;
             assert_eq!(run(&tenant.world, costs("{}", START_MS, START_MS + DAY_MS), true).await.reads.blocks, 0);
-            assert_eq!(tenant.world.events.compactor().summary_jobs_discarded_total.get(), 0);
+            assert_eq!(tenant.world.events.compactor().summaries_discarded_total.get(), 0);
         });
     }
 }
@@ -149,7 +149,7 @@ fn work_whose_draft_the_index_has_lost_is_counted_and_done_again() {
                 index.amend(1, drop_drafts).await.unwrap();
             };
             compact_around(&paused, &pause, meanwhile).await;
-            assert!(tenant.world.events.compactor().summary_jobs_discarded_total.get() > 0);
+            assert!(tenant.world.events.compactor().summaries_discarded_total.get() > 0);
             tenant.expire().await;
             tenant.assert_whole().await;
         });
@@ -172,7 +172,7 @@ fn another_compactor_finishes_the_parts_of_one_that_was_killed() {
         tenant.pass(10).await;
         assert_eq!(tenant.index().await.summary_drafts, []);
         assert_eq!(run(&tenant.world, costs("{}", START_MS, START_MS + DAY_MS), true).await.reads.blocks, 0);
-        assert_eq!(tenant.world.events.compactor().summary_jobs_discarded_total.get(), 0);
+        assert_eq!(tenant.world.events.compactor().summaries_discarded_total.get(), 0);
         tenant.assert_whole().await;
     });
 }
@@ -224,7 +224,7 @@ fn four_compactors_write_a_quarter_of_the_parts_each() {
             }
         };
         tokio::time::timeout(MAX_WAIT, join_all((0..4).map(|number| Box::pin(work(number))))).await.unwrap();
-        assert_eq!(events.each_ref().map(|it| it.compactor().summary_jobs_total.get()), [3; 4]);
+        assert_eq!(events.each_ref().map(|it| it.compactor().summaries_computed_total.get()), [3; 4]);
     });
 }
 
