@@ -277,7 +277,8 @@ impl Compactor {
             view = self.admin.view(&index).await?;
         }
         let is_listed = view.snapshot.all_summaries().next().is_some() || !view.snapshot.holes.is_empty();
-        let has_summaries = folders.contains("summaries") || is_listed;
+        let has_summaries =
+            folders.contains("summaries") || is_listed || view.snapshot.summaries_unlisted_since.is_some();
         let new_summaries = if has_summaries { Box::pin(self.sweep_summaries(&index, &view)).await } else { Ok(0) };
         // After an eviction, a summary that the index has lost would look like one that was replaced.
         let may_evict = new_summaries.is_ok() || !self.ages(tenant, &view.snapshot).keeps_history();

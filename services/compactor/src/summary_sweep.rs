@@ -44,7 +44,7 @@ struct Folders {
     drafts: BTreeSet<Folder>,
 }
 
-/// What becomes of the summaries that the index does not list.
+/// The summaries that the index does not list, by outcome.
 #[derive(Default)]
 struct Unlisted {
     adopted: Vec<SummaryMeta>,
@@ -77,6 +77,7 @@ impl Compactor {
         // Their objects are leftovers in the next cleanup, when no query reads them any more.
         let useless: Vec<&SummaryInfo> = listed.recent_summaries.iter().filter(is_useless).collect();
         let mut holes = Vec::new();
+        let mut recovered = 0;
         let edit = |snapshot: &mut Snapshot| {
             // A compactor may have replaced a summary in the meantime.
             let is_listed = |summary: &&ListedSummary| snapshot.summaries.iter().any(|it| it.ulid == summary.info.ulid);
@@ -93,13 +94,19 @@ impl Compactor {
             for list in [&mut snapshot.summaries, &mut snapshot.recent_summaries] {
                 list.retain(|info| gone().all(|gone| gone.ulid != info.ulid));
             }
+            recovered = 0;
             for meta in &adopted {
                 let ulid_of_hour = |index: &Snapshot| index.summary_of_hour(meta.summary.window()).map(|it| it.ulid);
                 // Only the commit adds the changes that a draft has collected.
                 let is_being_written = snapshot.open_draft(Draft::id_of(meta.summary.ulid)).is_some();
                 if !is_being_written && ulid_of_hour(snapshot).is_none_or(|ulid| Some(ulid) == ulid_of_hour(listed)) {
                     snapshot.adopt_summary(meta);
+                    recovered += 1;
                 }
+            }
+            // A later rebuild may have lost other summaries.
+            if recovered == adopted.len() && snapshot.summaries_unlisted_since == listed.summaries_unlisted_since {
+                snapshot.summaries_unlisted_since = None;
             }
             snapshot.summaries.iter_mut().for_each(|info| info.expired_ms = expired_ms(info));
             snapshot.holes.retain(|hole| !ages.is_expired(hole.range));
@@ -109,11 +116,12 @@ impl Compactor {
         let has_old_holes = listed.holes.iter().any(|hole| ages.is_expired(hole.range));
         let is_same = expired.is_empty() && vanished.is_empty() && adopted.is_empty() && damaged.is_empty();
         let mut edited = None;
-        if has_new_marks || has_old_holes || !is_same || !useless.is_empty() {
+        let is_rebuilt = listed.summaries_unlisted_since.is_some();
+        if is_rebuilt || has_new_marks || has_old_holes || !is_same || !useless.is_empty() {
             edited = Some(self.admin.edit(index, view, edit).await?);
         }
         self.report_holes(tenant, &holes);
-        self.report_recovered(tenant, adopted.len());
+        self.report_recovered(tenant, recovered);
         if has_new_marks {
             self.report_sudden_expiry(tenant, listed, ages);
         }

@@ -308,7 +308,7 @@ impl Reader for ClusterReader {
     }
 
     async fn holes(&self, tenant: &TenantId) -> Result<Vec<Hole>, Fault> {
-        Ok(self.listing(tenant, false).await?.snapshot.holes().to_vec())
+        Ok(self.listing(tenant, false).await?.snapshot.holes())
     }
 
     fn for_request(&self) -> Option<Arc<dyn Reader>> {

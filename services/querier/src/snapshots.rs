@@ -12,8 +12,8 @@ use flamestore_block::meta::meta_key;
 use flamestore_clock::Clock;
 use flamestore_index::store::Stamp;
 use flamestore_index::writers::{CHECK_INTERVAL, MAX_CHECK_INTERVAL, PARALLEL_METAS};
-use flamestore_index::{Index, ManifestCache, Root, View, Writer};
-use flamestore_model::{Fault, Hole, HoleCause, TenantId, TimeRange};
+use flamestore_index::{Index, ManifestCache, Root, Writer};
+use flamestore_model::{Fault, TenantId};
 use flamestore_objstore::Bucket;
 use flamestore_recovery::WriterRecord;
 use futures::FutureExt;
@@ -202,14 +202,7 @@ impl TenantSnapshots {
         let (snapshot, unreadable) = match self.index.latest_root().await? {
             Ok(root) if !root.writers().is_empty() && !needs_view => (root, Vec::new()),
             // The index is missing or damaged, or a single process may have left blocks that it does not list.
-            _ => {
-                let View { mut snapshot, unreadable, damaged, .. } = self.index.view(PARALLEL_METAS).await?;
-                // Blocks cannot restore the entries of summaries that are the only copy. The next cleanup does.
-                if let (Some(_), Some(to_nanos)) = (damaged, snapshot.evicted_until_nanos) {
-                    snapshot.add_hole(Hole::of_any_service(TimeRange { from_nanos: 0, to_nanos }, HoleCause::Lost));
-                }
-                (snapshot.into(), unreadable)
-            }
+            _ => self.index.view(PARALLEL_METAS).await.map(|view| (view.snapshot.into(), view.unreadable))?,
         };
         let stamp = self.index.stamp(snapshot.seq()).await?;
         let mut lost_writers = known.map(|known| known.lost_writers.clone()).unwrap_or_default();
@@ -371,7 +364,7 @@ mod tests {
         assert_eq!(f.snapshots.newest(f.index.tenant()).await.unwrap().holes(), []);
         f.index.bucket().put(&format!("anonymous/index/{:020}.json.zst", 2), "?".into()).await.unwrap();
         let rebuilt = f.snapshots.newest(f.index.tenant()).await.unwrap();
-        assert!(rebuilt.holes().iter().map(|hole| hole.range).eq([TimeRange { from_nanos: 0, to_nanos: 7 }]));
+        assert!(rebuilt.holes().iter().map(|hole| (hole.range.from_nanos, hole.range.to_nanos)).eq([(0, 7)]));
     }
 
     #[tokio::test(start_paused = true)]

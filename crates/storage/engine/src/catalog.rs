@@ -61,7 +61,7 @@ pub(crate) struct Source<'a> {
     pub(crate) from_epoch: Option<u64>,
 }
 
-/// What the bucket has of one tenant.
+/// The state of one tenant in the bucket.
 struct Stored {
     /// Lists the blocks in `live`.
     index: Excerpt,

@@ -123,7 +123,13 @@ impl IndexSummaries {
         let listed = index.summaries_in(TimeRange::ALL);
         let recent = index.recent_summaries_in(TimeRange::ALL);
         let flushes = index.blocks.iter().filter(|meta| meta.level == 0).map(|meta| meta.ulid).collect();
-        Arc::new(IndexSummaries { listed, recent, holes: index.holes.clone(), losses: index.losses.clone(), flushes })
+        Arc::new(IndexSummaries {
+            listed,
+            recent,
+            holes: index.holes_for_queries(),
+            losses: index.losses.clone(),
+            flushes,
+        })
     }
 }
 

@@ -38,7 +38,7 @@ impl Need {
         Need::within(TimeRange::ALL)
     }
 
-    /// What [`Snapshot::list_new`] reads and changes.
+    /// The entries that [`Snapshot::list_new`] reads and changes.
     pub(crate) fn to_list(flushed: &[Meta]) -> Self {
         Need {
             summaries: flushed.iter().map(Meta::range).collect(),

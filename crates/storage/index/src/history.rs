@@ -30,6 +30,13 @@ impl Snapshot {
         self.holes.iter().find(|hole| hole.cause == HoleCause::Lost && hole.range == hour)
     }
 
+    /// The recorded holes, and one for all evicted profiles while a rebuilt index may lack their summaries.
+    pub fn holes_for_queries(&self) -> Vec<Hole> {
+        let until_nanos = self.summaries_unlisted_since.and(self.evicted_until_nanos);
+        let unlisted = until_nanos.map(|to_nanos| TimeRange { from_nanos: 0, to_nanos });
+        self.holes.iter().cloned().chain(unlisted.map(|range| Hole::of_any_service(range, HoleCause::Lost))).collect()
+    }
+
     pub fn add_hole(&mut self, hole: Hole) {
         let key = |hole: &Hole| (hole.range.from_nanos, hole.cause);
         match self.holes.binary_search_by_key(&key(&hole), key) {

@@ -28,7 +28,7 @@ const ESTIMATED_ENTRIES: usize = 64;
 /// Estimate for the names and allocations of an entry.
 const HEAP_BYTES: usize = 64;
 
-/// What a snapshot tells of its manifests. Most flushes and queries learn from it that they need none.
+/// A snapshot's description of its manifests. Most flushes and queries learn from it that they need none.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Settled {
     pub(crate) list: Ulid,

@@ -91,8 +91,9 @@ impl Root {
         self.open.has_lost_log(ingester)
     }
 
-    pub fn holes(&self) -> &[Hole] {
-        &self.open.holes
+    /// See [`Snapshot::holes_for_queries`].
+    pub fn holes(&self) -> Vec<Hole> {
+        self.open.holes_for_queries()
     }
 
     pub fn summary_drafts(&self) -> &[Draft] {

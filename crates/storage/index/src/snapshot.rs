@@ -55,6 +55,10 @@ pub struct Snapshot<B = Meta> {
     /// The time of the newest profile that was deleted by retention or for lack of space.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub evicted_until_nanos: Option<i64>,
+    /// The number of the damaged snapshot, from its rebuild until a cleanup has listed the summaries again. Absent if no profiles
+    /// were evicted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub summaries_unlisted_since: Option<u64>,
     /// One for each hour and cause, sorted by these.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub holes: Vec<Hole>,
@@ -84,6 +88,7 @@ impl<B> Snapshot<B> {
             recent_summaries: self.recent_summaries.clone(),
             summary_drafts: self.summary_drafts.clone(),
             evicted_until_nanos: self.evicted_until_nanos,
+            summaries_unlisted_since: self.summaries_unlisted_since,
             holes: self.holes.clone(),
             losses: self.losses.clone(),
             open_from_nanos: self.open_from_nanos,
@@ -203,6 +208,7 @@ impl Snapshot {
             recent_summaries: Vec::new(),
             summary_drafts: Vec::new(),
             evicted_until_nanos: None,
+            summaries_unlisted_since: None,
             holes: Vec::new(),
             losses: Vec::new(),
             open_from_nanos: None,

@@ -108,6 +108,7 @@ impl Index {
                     rebuilt.losses = older.losses;
                     rebuilt.version = older.version;
                     rebuilt.evicted_until_nanos = older.evicted_until_nanos;
+                    rebuilt.summaries_unlisted_since = older.evicted_until_nanos.map(|_| seq);
                     rebuilt.open_from_nanos = older.open_from_nanos;
                     // If only a manifest is damaged, the summaries in the other objects are current.
                     if older.seq == seq {

@@ -35,7 +35,7 @@ struct Planned {
     ranges: Vec<Shard>,
 }
 
-/// What the plans for the summaries of a day depend on.
+/// The inputs of the plans for the summaries of a day.
 #[derive(PartialEq)]
 struct PlanInputs {
     summaries: Vec<SummaryInfo>,

@@ -15,7 +15,7 @@ use super::Run;
 /// The result of a job, which is not uploaded yet.
 pub(super) struct Built {
     pub(super) files: WrittenSummary,
-    /// What the index must tell about its services.
+    /// The entry that the index must have for its services.
     pub(super) entry: SummaryInfo,
     /// Those that it leaves for good.
     pub(super) holes: Vec<Hole>,

@@ -7,6 +7,7 @@ use std::time::Duration;
 use flamestore_analysis::regressions::{DeploysRequest, RegressionRequest, Subject};
 use flamestore_analysis::stacktraces::{MergeForm, MergeRequest};
 use flamestore_flamegraph::quantity::QuantityOptions;
+use flamestore_index::Index;
 use flamestore_model::{HoleCause, LabelQuery, LabelsWanted, Missing, ProfileType, Select, TimeRange};
 use flamestore_objstore::BucketOperation;
 use flamestore_objstore_testing::{Faulty, Verdict};
@@ -15,7 +16,7 @@ use object_store::path::Path;
 
 use crate::same::live;
 use crate::summaries::{HOUR_MS, MINUTE_MS, START_MS, maintain, profile, push, quantities, run};
-use crate::support::{TYPE, compactor, runtime};
+use crate::support::{TYPE, compactor, runtime, tenant_of};
 use crate::tenant::{DAY_MS, Tenant, usual};
 
 #[test]
@@ -71,6 +72,27 @@ fn a_damaged_summary_that_the_index_has_lost_leaves_a_hole() {
         tenant.restart().await;
         tenant.pass(61).await;
         assert_eq!(tenant.found("{}").await.1, Missing::History.into());
+    });
+}
+
+#[test]
+fn answers_of_a_rebuilt_index_are_partial_until_a_cleanup_has_listed_the_summaries() {
+    runtime().block_on(async {
+        let mut tenant = Tenant::start(13, usual).await;
+        tenant.send([0], 2..4).await;
+        tenant.expire().await;
+        let index = Index::new(tenant.world.bucket.clone(), tenant_of(0), tenant.world.clock.clone());
+        let next = format!("tenant-0/index/{:020}.json.zst", tenant.index().await.seq + 1);
+        tenant.world.bucket.put(&next, "?".into()).await.unwrap();
+        index.edit(&index.view(4).await.unwrap().snapshot, |_| Ok(())).await.unwrap();
+        tenant.restart().await;
+        assert_eq!(tenant.found("{}").await.1, Missing::History.into());
+        // A querier reads only the root.
+        assert_eq!(index.latest_root().await.unwrap().unwrap().holes().len(), 1);
+
+        tenant.world.compactor().clean_all().await.unwrap();
+        tenant.assert_whole().await;
+        assert_eq!(index.latest_root().await.unwrap().unwrap().holes(), []);
     });
 }
 
