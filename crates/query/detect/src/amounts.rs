@@ -33,7 +33,7 @@ use flamestore_report::regressions::{InstanceCount, MeasuredChange, Sufficiency,
 
 use crate::finding::{Evidence, Finding};
 use crate::fleet::{Fleet, VersionSpan};
-use crate::function_shares::{FunctionShares, Key};
+use crate::function_shares::{FunctionKey, FunctionShares};
 use crate::history::{History, HistoryScope, ValueMeaning};
 use crate::places::Neighbour;
 use crate::reader::{Reader, SideProfiles};
@@ -109,7 +109,7 @@ pub(crate) struct RisenPlace {
 
 impl RiseSides<'_> {
     fn shares_of(&self, function: &str) -> Sides<Share> {
-        self.shares.as_ref().map(|shares| shares.share(&[Key::total(function)]))
+        self.shares.as_ref().map(|shares| shares.share(&[FunctionKey::total(function)]))
     }
 
     /// Returns a place that waits longer. `amounts` are those of one instance.

@@ -10,7 +10,7 @@ use flamestore_compare::call_sites;
 use flamestore_flamegraph::Tree;
 use flamestore_model::frame::CodeKind;
 
-use crate::function_shares::{FunctionShares, Key};
+use crate::function_shares::{FunctionKey, FunctionShares};
 use crate::history::{History, HistoryScope};
 use crate::reader::by_function;
 
@@ -49,7 +49,7 @@ pub(crate) async fn common_caller<H: History>(
 fn innermost(before: &Tree, after: &Tree, min_gain: f64) -> Option<CommonCaller> {
     let old = FunctionShares::of(before, None, None);
     let new = FunctionShares::of(after, None, None);
-    let gain = |key: Key| new.share(&[key]).value - old.share(&[key]).value;
+    let gain = |key: FunctionKey| new.share(&[key]).value - old.share(&[key]).value;
     let largest_gain = new.iter().filter(|(key, _)| key.is_total()).map(|(key, _)| gain(key)).fold(0.0, f64::max);
     let min_gain = min_gain.max(MOST * largest_gain);
     let is_wrapper = wrappers(after);
@@ -59,7 +59,7 @@ fn innermost(before: &Tree, after: &Tree, min_gain: f64) -> Option<CommonCaller>
     for node in 1..is_wrapper.len() {
         let parent = after.parents()[node] as usize;
         let name = after.name_of(node as u32);
-        let key = Key::total(name);
+        let key = FunctionKey::total(name);
         let kind = after.origin(node as u32).map(|origin| origin.kind);
         // Places that only share a built-in callee, such as the one in which all goroutines wait, have nothing in
         // common.

@@ -29,7 +29,7 @@ use flamestore_model::senders::WarmUp;
 use crate::cause_site::Site;
 use crate::effects::{drop_explained_runtime, runtime_share};
 use crate::explain::{OwnCodeUse, explain, locate};
-use crate::function_shares::{FunctionShares, Key, Portion};
+use crate::function_shares::{FunctionKey, FunctionShares, Portion};
 use crate::grid::Grid;
 use crate::history::{History, HistoryScope};
 use crate::profiling::profiling_nodes;
@@ -67,7 +67,7 @@ pub(crate) struct Contrast {
     /// A large growth of many functions together, which may include the suspects.
     pub(crate) spread: Option<Suspect>,
     /// The functions of the first side that were renamed or inlined.
-    pub(crate) moved: Vec<Key>,
+    pub(crate) moved: Vec<FunctionKey>,
     /// The ratio between the sides of what the unchanged stacks cost in an instance.
     pub(crate) load_ratio: f64,
     /// The warm-up that the new processes of a deploy need.
@@ -142,8 +142,8 @@ impl Contrast {
         explain(reader, trees, profiled, own_code)
     }
 
-    fn moved_functions(&self, explanation: &Explanation) -> Vec<Key> {
-        let all = explanation.moved.iter().map(|(old_name, _)| Key::total(old_name));
+    fn moved_functions(&self, explanation: &Explanation) -> Vec<FunctionKey> {
+        let all = explanation.moved.iter().map(|(old_name, _)| FunctionKey::total(old_name));
         all.filter(|key| self.shares.before.share(&[*key]).value > 0.0).collect()
     }
 
@@ -166,7 +166,7 @@ impl Contrast {
         // A function that only calls the runtime more often can have other growth by chance.
         if suspect.site.work.is_none() {
             if let Some(inner) = located.inner {
-                hypothesis.function_keys = vec![Key::total(&inner)];
+                hypothesis.function_keys = vec![FunctionKey::total(&inner)];
                 suspect.function = inner;
             }
             suspect.site = Site::of(trees, &suspect.function, located.site);
@@ -187,8 +187,8 @@ impl Contrast {
     }
 
     /// Returns the caller of a suspect, if the first side has it and it is small enough to tell about its callees.
-    fn small_caller(&self, suspect: &Suspect) -> Option<Key> {
-        let key = Key::total(suspect.site.caller.as_deref()?);
+    fn small_caller(&self, suspect: &Suspect) -> Option<FunctionKey> {
+        let key = FunctionKey::total(suspect.site.caller.as_deref()?);
         let share = self.shares.before.share(&[key]).value;
         (share > 0.0 && share < MAX_CALLER_SHARE).then_some(key)
     }

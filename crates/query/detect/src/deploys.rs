@@ -29,7 +29,7 @@ use crate::canary::{self, slower_everywhere};
 use crate::contrast::{Contrast, LOWER_LOAD, MIN_SAMPLES};
 use crate::finding::Finding;
 use crate::fleet::{Fleet, VersionSpan};
-use crate::function_shares::Key;
+use crate::function_shares::FunctionKey;
 use crate::grid::Grid;
 use crate::history::{History, HistoryScope};
 use crate::reader::Reader;
@@ -310,7 +310,7 @@ impl Deploy {
 
     /// Returns whether the rollout explains 60 % of a rise of a share in the whole service. If the version adds 4
     /// points to that share and reaches half of the instances within `scope`, it explains a rise of 2 points.
-    pub(crate) fn explains_rise(&self, fleet: &Fleet, key: Key, scope: &HistoryScope, rise: f64) -> bool {
+    pub(crate) fn explains_rise(&self, fleet: &Fleet, key: FunctionKey, scope: &HistoryScope, rise: f64) -> bool {
         let has_known_change = self.contrast.certain_suspects().next().is_some() || !self.contrast.moved.is_empty();
         if !has_known_change || self.has_other_change {
             return false;

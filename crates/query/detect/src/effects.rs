@@ -10,7 +10,7 @@ use flamestore_model::senders::WarmUp;
 use flamestore_report::regressions::RuntimeEffect;
 
 use crate::finding::Finding;
-use crate::function_shares::{FunctionShares, Key, values_without};
+use crate::function_shares::{FunctionKey, FunctionShares, values_without};
 use crate::statistics::{LIKELY_SCORE, Share};
 use crate::suspect::Suspect;
 
@@ -27,7 +27,12 @@ pub(crate) fn is_of_runtime(function: &str) -> bool {
 
 /// Returns the share of a tree that is work of the runtime, and belongs to none of some keys. `shares` are those of the
 /// tree.
-pub(crate) fn runtime_share(tree: &Tree, is_runtime: &[bool], explained: &[Key], shares: &FunctionShares) -> Share {
+pub(crate) fn runtime_share(
+    tree: &Tree,
+    is_runtime: &[bool],
+    explained: &[FunctionKey],
+    shares: &FunctionShares,
+) -> Share {
     let values = values_without(tree, explained).into_iter().zip(is_runtime);
     let sum: f64 = values.filter(|(_, is_runtime)| **is_runtime).map(|(value, _)| value).sum();
     Share { value: sum / shares.total, samples: shares.samples }

@@ -11,7 +11,7 @@ use flamestore_report::traffic::TrafficChange;
 use serde::{Deserialize, Serialize};
 
 use crate::effects::is_of_runtime;
-use crate::function_shares::Key;
+use crate::function_shares::FunctionKey;
 use crate::history::HistoryScope;
 use stored::StoredFinding;
 
@@ -39,7 +39,7 @@ pub struct Finding {
     /// The shares of the function with its callees.
     pub shares: Sides<ShareEstimate>,
     /// The functions of larger causes whose growth would hide its own. The shares are parts of the other stacks.
-    pub beside: Vec<Key>,
+    pub beside: Vec<FunctionKey>,
     /// The part that it adds to the cost of an affected instance, at equal load.
     pub change: f64,
     /// The change of the cost of an affected instance, and its parts. Waiting and leaks have none.

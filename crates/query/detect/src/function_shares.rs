@@ -1,6 +1,6 @@
 //! A summary of one tree that is small enough to keep for each cell of a history.
 //!
-//! It has the shares of three kinds of [`Key`]s. The stacks `a;b` with 3 samples and `a` with 1 give:
+//! It has the shares of three kinds of [`FunctionKey`]s. The stacks `a;b` with 3 samples and `a` with 1 give:
 //!
 //! | key | share |
 //! |---|---|
@@ -30,27 +30,27 @@ const MAX_KEYS: usize = 20_000;
 /// The hash of a [`StackSet`]. It is the same in every process. Its two lowest bits are 0 for a total, 1 for a self
 /// value, and 2 for a call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct Key(pub(crate) u64);
+pub struct FunctionKey(pub(crate) u64);
 
-impl Key {
-    pub(crate) fn total(function: &str) -> Key {
-        Key(xxh3_64(function.as_bytes()) << 2)
+impl FunctionKey {
+    pub(crate) fn total(function: &str) -> FunctionKey {
+        FunctionKey(xxh3_64(function.as_bytes()) << 2)
     }
 
-    pub(crate) fn of(set: &StackSet) -> Key {
+    pub(crate) fn of(set: &StackSet) -> FunctionKey {
         match set {
-            StackSet::Total(function) => Key::total(function),
-            StackSet::SelfValue(function) => Key::total(function).self_value(),
-            StackSet::Call(caller, callee) => Key::total(caller).call(Key::total(callee)),
+            StackSet::Total(function) => FunctionKey::total(function),
+            StackSet::SelfValue(function) => FunctionKey::total(function).self_value(),
+            StackSet::Call(caller, callee) => FunctionKey::total(caller).call(FunctionKey::total(callee)),
         }
     }
 
-    fn self_value(self) -> Key {
-        Key(self.0 | 1)
+    fn self_value(self) -> FunctionKey {
+        FunctionKey(self.0 | 1)
     }
 
-    fn call(self, callee: Key) -> Key {
-        Key((self.0.rotate_left(23) ^ callee.0.rotate_right(2)) << 2 | 2)
+    fn call(self, callee: FunctionKey) -> FunctionKey {
+        FunctionKey((self.0.rotate_left(23) ^ callee.0.rotate_right(2)) << 2 | 2)
     }
 
     pub(crate) fn is_total(self) -> bool {
@@ -68,11 +68,11 @@ impl Key {
 /// Beside the first, it rises from 11 to 16 %, and keeps that share when the first is fixed.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Portion<'a> {
-    pub(crate) keys: &'a [Key],
-    pub(crate) beside: &'a [Key],
+    pub(crate) keys: &'a [FunctionKey],
+    pub(crate) beside: &'a [FunctionKey],
 }
 
-impl<'a, K: AsRef<[Key]> + ?Sized> From<&'a K> for Portion<'a> {
+impl<'a, K: AsRef<[FunctionKey]> + ?Sized> From<&'a K> for Portion<'a> {
     fn from(keys: &'a K) -> Self {
         Portion { keys: keys.as_ref(), beside: &[] }
     }
@@ -84,12 +84,12 @@ pub(crate) struct FunctionShares {
     pub(crate) total: f64,
     pub(crate) samples: f64,
     /// Sorted, with the share of each.
-    keys: Vec<Key>,
+    keys: Vec<FunctionKey>,
     shares: Vec<f32>,
 }
 
 struct KeyShare {
-    key: Key,
+    key: FunctionKey,
     share: f64,
 }
 
@@ -99,7 +99,7 @@ impl FunctionShares {
     }
 
     /// Summarises the stacks that belong to none of the keys.
-    pub(crate) fn without(tree: &Tree, skipped: &[Key], sample_value: f64) -> FunctionShares {
+    pub(crate) fn without(tree: &Tree, skipped: &[FunctionKey], sample_value: f64) -> FunctionShares {
         FunctionShares::of_values(tree, &values_without(tree, skipped), sample_value)
     }
 
@@ -123,18 +123,18 @@ impl FunctionShares {
         Share { value: self.sum_of(keys), samples: self.samples }.of_part((1.0 - self.sum_of(beside)).max(MIN_SHARE))
     }
 
-    fn sum_of(&self, keys: &[Key]) -> f64 {
+    fn sum_of(&self, keys: &[FunctionKey]) -> f64 {
         let positions = keys.iter().filter_map(|key| self.keys.binary_search(key).ok());
         positions.fold(0.0, |sum, at| sum + f64::from(self.shares[at])).min(1.0)
     }
 
     /// Returns the sum of some keys, in the unit of the tree.
-    pub(crate) fn value(&self, keys: &[Key]) -> f64 {
+    pub(crate) fn value(&self, keys: &[FunctionKey]) -> f64 {
         self.share(keys).value * self.total
     }
 
     /// Returns each key with its share.
-    pub(crate) fn iter(&self) -> impl Iterator<Item = (Key, f64)> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (FunctionKey, f64)> {
         self.keys.iter().copied().zip(self.shares.iter().map(|share| f64::from(*share)))
     }
 
@@ -143,7 +143,7 @@ impl FunctionShares {
     }
 
     pub(crate) fn bytes(&self) -> usize {
-        self.keys.len() * (size_of::<Key>() + size_of::<f32>())
+        self.keys.len() * (size_of::<FunctionKey>() + size_of::<f32>())
     }
 }
 
@@ -156,7 +156,7 @@ fn keep_largest(all: &mut Vec<KeyShare>) {
 }
 
 /// Returns the self values of a tree, with 0 for the stacks that belong to one of some keys.
-pub(crate) fn values_without(tree: &Tree, skipped: &[Key]) -> Vec<f64> {
+pub(crate) fn values_without(tree: &Tree, skipped: &[FunctionKey]) -> Vec<f64> {
     let mut values: Vec<f64> = tree.self_values().iter().map(|value| (*value).max(0) as f64).collect();
     values[0] = 0.0;
     if skipped.is_empty() {
@@ -177,9 +177,11 @@ pub(crate) fn values_without(tree: &Tree, skipped: &[Key]) -> Vec<f64> {
 }
 
 /// Returns a function that gives the key of the function of a node, and hashes each name once.
-fn key_of_node(tree: &Tree) -> impl FnMut(usize) -> Key {
+fn key_of_node(tree: &Tree) -> impl FnMut(usize) -> FunctionKey {
     let mut keys = vec![None; tree.name_count()];
-    move |node| *keys[tree.name_ids()[node] as usize].get_or_insert_with(|| Key::total(tree.name_of(node as u32)))
+    move |node| {
+        *keys[tree.name_ids()[node] as usize].get_or_insert_with(|| FunctionKey::total(tree.name_of(node as u32)))
+    }
 }
 
 /// The nodes of a tree in depth-first order. The descendants of a node follow it directly, so a recursion is easy to
@@ -251,7 +253,7 @@ impl<'a> Walk<'a> {
         let calls = self.sums_by_call(&functions);
         let mut key_of = key_of_node(self.tree);
         let mut all = Vec::new();
-        let mut add = |key: Key, value: f64| all.push(KeyShare { key, share: value / self.total() });
+        let mut add = |key: FunctionKey, value: f64| all.push(KeyShare { key, share: value / self.total() });
         for function in functions.iter().filter(|function| self.is_large(function.total)) {
             add(key_of(function.node), function.total);
             if self.is_large(function.self_value) {
@@ -314,7 +316,7 @@ mod tests {
         }
         merger.add_child(0, "audit", 2);
         let cell = FunctionShares::without(&merger.finish(), &[], 1.0);
-        assert!(cell.share(&[Key::total("audit")]).value > 0.02);
+        assert!(cell.share(&[FunctionKey::total("audit")]).value > 0.02);
     }
 
     #[test]
@@ -326,7 +328,7 @@ mod tests {
             merger.add_child(caller, leaf, value);
         }
         let tree = merger.finish();
-        let [a, b, c] = ["a", "b", "c"].map(Key::total);
+        let [a, b, c] = ["a", "b", "c"].map(FunctionKey::total);
         let eighths = |cell: &FunctionShares| {
             [a, b, c, a.self_value(), a.call(b), b.call(a)].map(|k| cell.share(&[k]).value * cell.total)
         };

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use flamestore_model::time::HOUR_MS;
 
 use crate::fleet::{Fleet, floor_to, usual_length};
-use crate::function_shares::{Key, Portion};
+use crate::function_shares::{FunctionKey, Portion};
 use crate::history::{History, HistoryScope};
 use crate::reader::{Cell, Reader};
 use crate::statistics::{Share, excess_variance};
@@ -83,7 +83,7 @@ impl Grid {
     }
 
     /// Returns the keys that reach a share in some cell.
-    pub(crate) fn keys(&self, min_share: f64) -> BTreeSet<Key> {
+    pub(crate) fn keys(&self, min_share: f64) -> BTreeSet<FunctionKey> {
         let all = self.cells.iter().flat_map(|cell| cell.shares.iter());
         all.filter(|(_, share)| *share >= min_share).map(|(key, _)| key).collect()
     }
@@ -99,7 +99,7 @@ impl Grid {
     }
 
     /// Returns the shares of some keys in those cells before a time in which an instance cost at most `max_cost`.
-    pub(crate) fn shares_at_low_load(&self, keys: &[Key], until_ms: i64, max_cost: f64) -> Vec<f64> {
+    pub(crate) fn shares_at_low_load(&self, keys: &[FunctionKey], until_ms: i64, max_cost: f64) -> Vec<f64> {
         let cells = self.cells.iter().zip(&self.costs);
         let low = cells.filter(|(cell, cost)| cell.scope.until_ms <= until_ms && **cost <= max_cost);
         low.map(|(cell, _)| cell.shares.share(keys).value).collect()
@@ -135,7 +135,7 @@ impl Grid {
     ///                ^     ^
     ///           absent     peak
     /// ```
-    pub(crate) fn replaces_another(&self, function: Key, time_ms: i64) -> bool {
+    pub(crate) fn replaces_another(&self, function: FunctionKey, time_ms: i64) -> bool {
         let reach_ms = (4 * HOUR_MS).max(2 * self.step_ms);
         let position = |time_ms: i64| self.cells.partition_point(|cell| cell.scope.from_ms < time_ms);
         let share = |at: usize| self.share_at(at, function);
@@ -151,7 +151,7 @@ impl Grid {
     /// - It had its share in two cells, so it is no spike, and it keeps less than a fifth.
     /// - It loses 0.6 to 1.5 times what the function gains.
     /// - No cell between has nearly all of both.
-    fn gives_way(&self, key: Key, function: Key, absent: usize, peak: usize) -> bool {
+    fn gives_way(&self, key: FunctionKey, function: FunctionKey, absent: usize, peak: usize) -> bool {
         let gain = self.share_at(peak, function);
         let old = self.share_at(absent, key).min(self.share_at(absent.saturating_sub(1), key));
         let new = self.share_at(peak, key);
@@ -159,7 +159,7 @@ impl Grid {
         new < 0.2 * old && (0.6..1.5).contains(&((old - new) / gain)) && (absent..peak).all(keeps_sum)
     }
 
-    fn share_at(&self, cell: usize, key: Key) -> f64 {
+    fn share_at(&self, cell: usize, key: FunctionKey) -> f64 {
         self.cells[cell].shares.share(&[key]).value
     }
 }

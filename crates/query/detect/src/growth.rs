@@ -31,7 +31,7 @@ use crate::detection::Detection;
 use crate::extent::{AffectedInstances, extent};
 use crate::finding::{Evidence, Finding, LeakEvidence};
 use crate::fleet::{Fleet, VersionSpan};
-use crate::function_shares::Key;
+use crate::function_shares::FunctionKey;
 use crate::history::{History, HistoryScope};
 use crate::leaks::{self, Leak, LeakInProcess, LeakReading, Process, leaks_of};
 use crate::levels::GaugeReadings;
@@ -267,7 +267,7 @@ async fn share_of<H: History>(
     leak: &Leak,
     side: &LeakReading,
 ) -> Result<ShareEstimate, H::Error> {
-    let estimate = reader.shares(&side.scope).await?.share(&[Key::total(&leak.function)]).estimate(0.0);
+    let estimate = reader.shares(&side.scope).await?.share(&[FunctionKey::total(&leak.function)]).estimate(0.0);
     let largest_error = estimate.share.max(1.0 - estimate.share);
     Ok(ShareEstimate {
         error: estimate.error.max(INTERVAL_SCORE * leak.ramp.noise / side.total).min(largest_error),

@@ -25,7 +25,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use crate::amounts::locks;
 use crate::fleet::{Fleet, floor_to};
-use crate::function_shares::{FunctionShares, Key};
+use crate::function_shares::{FunctionKey, FunctionShares};
 use crate::history::{History, HistoryScope, Method, ValueMeaning};
 use crate::statistics::CLEAR_SCORE;
 use crate::steps;
@@ -144,7 +144,7 @@ fn end_of_due_window(read_ms: i64, until_ms: i64, interval_ms: i64) -> Option<i6
 }
 
 /// Returns whether the stacks of a key add at least `change` to the cost, and clearly more than noise does.
-fn has_risen(before: &FunctionShares, after: &FunctionShares, key: Key, change: f64) -> bool {
+fn has_risen(before: &FunctionShares, after: &FunctionShares, key: FunctionKey, change: f64) -> bool {
     let old = before.share(&[key]);
     let new = after.share(&[key]);
     new.value - old.value >= change * (1.0 - new.value) && old.score(new, MIN_DEVIATION.powi(2)) >= CLEAR_SCORE

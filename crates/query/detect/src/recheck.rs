@@ -23,7 +23,7 @@ use crate::amounts::{locks, waiting};
 use crate::contrast::MIN_SAMPLES;
 use crate::finding::{Evidence, Finding, LeakEvidence};
 use crate::fleet::{Fleet, VersionSpan};
-use crate::function_shares::{Key, Portion};
+use crate::function_shares::{FunctionKey, Portion};
 use crate::history::{History, HistoryScope, Method, ValueMeaning};
 use crate::lives::MIN_LIFE_MS;
 use crate::pre_check::WINDOW_MS;
@@ -118,7 +118,7 @@ impl<'a, H: History> Recent<'a, H> {
         let restarted_ms = if known.is_restart { known.scopes.after.from_ms } else { i64::MIN };
         let scope = span.scope(self.scope.from_ms.max(restarted_ms), self.scope.until_ms);
         let shares = shares_of(self.history, self.measure, scope).await?;
-        Ok(shares.share(Portion { keys: &[Key::total(&known.function_label())], beside: &known.beside }))
+        Ok(shares.share(Portion { keys: &[FunctionKey::total(&known.function_label())], beside: &known.beside }))
     }
 
     async fn of_waiting(&self, known: &Finding, waiting: Waiting, newest: &VersionSpan) -> Result<Recheck, H::Error> {
@@ -191,7 +191,7 @@ impl<'a, H: History> Recent<'a, H> {
         let mut levels = Vec::new();
         for (part, shares) in parts.iter().zip(shares_of_all(self.history, self.measure, &parts).await?) {
             let level = process.load_of_all(part).per_instance();
-            levels.push(level * shares.share(&[Key::total(&known.function_label())]).value);
+            levels.push(level * shares.share(&[FunctionKey::total(&known.function_label())]).value);
         }
         levels.sort_by(f64::total_cmp);
         let expected = leak.growth_per_hour * STILL_MS as f64 / HOUR_MS as f64;

@@ -24,7 +24,7 @@ use crate::contrast::{Contrast, Exposure};
 use crate::deploys::{Deploys, WarmUps};
 use crate::finding::Finding;
 use crate::fleet::{Fleet, VersionSpan};
-use crate::function_shares::{Key, Portion};
+use crate::function_shares::{FunctionKey, Portion};
 use crate::grid::Grid;
 use crate::history::{History, HistoryScope};
 use crate::pre_check::WINDOW_MS;
@@ -242,7 +242,7 @@ fn may_be_work_of_each_morning(fleet: &Fleet, timeline: &Timeline, since_ms: i64
 fn is_new_name(grid: &Grid, after: &Window, since_ms: i64, suspect: &Suspect) -> bool {
     after.scope.version.as_deref() == Some("")
         && suspect.caller_change < suspect.change / 2.0
-        && grid.replaces_another(Key::total(&suspect.function), since_ms)
+        && grid.replaces_another(FunctionKey::total(&suspect.function), since_ms)
 }
 
 /// Returns the time at which a share fell back, if it has.

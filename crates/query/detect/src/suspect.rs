@@ -9,7 +9,7 @@ use flamestore_compare::Sides;
 
 use crate::ShareEstimate;
 use crate::cause_site::Site;
-use crate::function_shares::{Key, Portion};
+use crate::function_shares::{FunctionKey, Portion};
 use crate::timeline::progress;
 
 /// A function that is slower beyond noise.
@@ -17,9 +17,9 @@ use crate::timeline::progress;
 pub(crate) struct Suspect {
     pub(crate) function: Arc<str>,
     /// The stacks that grew. They can be only some of those of the function.
-    pub(crate) keys: Vec<Key>,
+    pub(crate) keys: Vec<FunctionKey>,
     /// The functions of larger causes, if their growth hides its own. All its shares are then [beside](Portion) these.
-    pub(crate) beside: Vec<Key>,
+    pub(crate) beside: Vec<FunctionKey>,
     /// The share of its stacks on each side.
     pub(crate) levels: Sides<f64>,
     /// The added cost at equal load, relative to the mean instance of the first side.

@@ -22,6 +22,6 @@ pub use pseudo_labels::is_pseudo_label;
 pub use session::{MAX_MERGES, Results, Session, finished, with_visible_series};
 pub use summaries::execute::{Attempt, MissedServices, PieceRead, add_fetched, add_reads, execute};
 pub use summaries::interrupt::Interrupt;
-pub use summaries::plan::{ChosenSection, Content, Needs, PartOf, Piece, Plan, Planner, is_day, profiles_from};
+pub use summaries::plan::{ChosenSection, Needs, PartOf, Piece, Plan, Planner, SummaryContent, is_day, profiles_from};
 pub use summaries::{LONG_RANGE_NANOS, narrowed};
 pub use value_rules::{RatePoints, ValueRules};

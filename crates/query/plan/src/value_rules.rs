@@ -1,4 +1,4 @@
-//! What the values of an answer mean for its client.
+//! The meaning of the values of an answer for its client.
 
 use flamestore_model::ProfileType;
 use serde::{Deserialize, Serialize};

@@ -104,7 +104,7 @@ pub enum Encode {
 
 /// One leaf column.
 #[derive(Debug, Clone, Copy)]
-pub struct Column {
+pub struct ColumnLayout {
     /// Dotted path in the schema.
     pub path: &'static str,
     pub(crate) encode: Encode,
@@ -144,7 +144,7 @@ impl Packing {
     }
 }
 
-impl Column {
+impl ColumnLayout {
     pub(crate) const fn zstd_level(&self, packing: Packing) -> i32 {
         match packing {
             Packing::Quick | Packing::SmallPages => self.level,
@@ -161,49 +161,57 @@ impl Column {
 
     /// For the columns that a flame graph or a timeline reads.
     const fn with_small_pages(self, small_page_rows: usize) -> Self {
-        Column { small_page_rows, ..self }
+        ColumnLayout { small_page_rows, ..self }
     }
 
     pub const fn with_pages(self, page_rows: usize) -> Self {
-        Column { page_rows, small_page_rows: page_rows, ..self }
+        ColumnLayout { page_rows, small_page_rows: page_rows, ..self }
     }
 
     /// For a column that is never searched.
     pub const fn without_statistics(self) -> Self {
-        Column { statistics: false, ..self }
+        ColumnLayout { statistics: false, ..self }
     }
 }
 
 /// Compared to level 3, files are one twelfth smaller and need 50 % more CPU; see docs/reference/block-format.md.
 const DENSE_LEVEL: i32 = 9;
 
-pub const fn column(path: &'static str, encode: Encode) -> Column {
-    Column { path, encode, level: 3, dense_level: 3, page_rows: 16 << 10, small_page_rows: 16 << 10, statistics: true }
+pub const fn column(path: &'static str, encode: Encode) -> ColumnLayout {
+    ColumnLayout {
+        path,
+        encode,
+        level: 3,
+        dense_level: 3,
+        page_rows: 16 << 10,
+        small_page_rows: 16 << 10,
+        statistics: true,
+    }
 }
 
 /// A column with many rows that is never searched.
-pub const fn bulk(path: &'static str, encode: Encode, level: i32) -> Column {
-    Column { level, dense_level: DENSE_LEVEL, statistics: false, ..column(path, encode).with_pages(64 << 10) }
+pub const fn bulk(path: &'static str, encode: Encode, level: i32) -> ColumnLayout {
+    ColumnLayout { level, dense_level: DENSE_LEVEL, statistics: false, ..column(path, encode).with_pages(64 << 10) }
 }
 
 /// A column with many random ids. Higher zstd levels do not compress them better.
-const fn ids(path: &'static str, level: i32) -> Column {
-    Column { dense_level: level, ..bulk(path, Encode::Plain, level) }
+const fn ids(path: &'static str, level: i32) -> ColumnLayout {
+    ColumnLayout { dense_level: level, ..bulk(path, Encode::Plain, level) }
 }
 
 /// A column with many rows of which queries read only some.
-pub const fn sums(path: &'static str, encode: Encode, level: i32) -> Column {
+pub const fn sums(path: &'static str, encode: Encode, level: i32) -> ColumnLayout {
     bulk(path, encode, level).with_pages(16 << 10)
 }
 
-const SERVICE: Column = column("service_name", Encode::Dictionary);
-pub(crate) const SPAN_ID: Column = ids("span_id", 1);
-pub(crate) const TRACE_ID: Column = ids("trace_id", 1);
-pub(crate) const ANNOTATION_KEY: Column = column("annotations.key_value.key", Encode::Dictionary);
-pub(crate) const ANNOTATION_VALUE: Column = column("annotations.key_value.value", Encode::Dictionary);
+const SERVICE: ColumnLayout = column("service_name", Encode::Dictionary);
+pub(crate) const SPAN_ID: ColumnLayout = ids("span_id", 1);
+pub(crate) const TRACE_ID: ColumnLayout = ids("trace_id", 1);
+pub(crate) const ANNOTATION_KEY: ColumnLayout = column("annotations.key_value.key", Encode::Dictionary);
+pub(crate) const ANNOTATION_VALUE: ColumnLayout = column("annotations.key_value.value", Encode::Dictionary);
 
 /// The list of the hours of a series.
-pub(crate) const HOURS: [Column; 6] = [
+pub(crate) const HOURS: [ColumnLayout; 6] = [
     column("hours.list.element.min_time", Encode::Delta),
     column("hours.list.element.max_time", Encode::Delta),
     column("hours.list.element.profile_count", Encode::Delta),
@@ -226,7 +234,7 @@ pub(crate) struct Optional {
 
 impl Optional {
     /// The optional columns in schema order. They follow the required ones.
-    pub(crate) fn columns(self) -> impl Iterator<Item = Column> {
+    pub(crate) fn columns(self) -> impl Iterator<Item = ColumnLayout> {
         let annotations = self.annotations.then_some([ANNOTATION_KEY, ANNOTATION_VALUE]);
         let links = [self.spans.then_some(SPAN_ID), self.traces.then_some(TRACE_ID)];
         let hours = self.hours.then_some(HOURS);
@@ -301,7 +309,7 @@ impl Table {
     }
 
     /// The required columns, in schema order.
-    pub(crate) fn columns(self) -> Vec<Column> {
+    pub(crate) fn columns(self) -> Vec<ColumnLayout> {
         use Encode::{Delta, Dictionary, FrontCoded, Plain};
         let own = match self {
             Table::SpanFilters => {
@@ -350,7 +358,7 @@ impl Table {
                 column("sample_count", Plain).with_small_pages(4 << 10),
             ],
             Table::Samples => vec![
-                Column { statistics: true, ..bulk("profile_row", Delta, 1) },
+                ColumnLayout { statistics: true, ..bulk("profile_row", Delta, 1) },
                 bulk("stacktrace_id", Plain, 3).with_small_pages(8 << 10),
                 // The writer chooses a dictionary if there are few distinct values. For others, zstd level 3 is no
                 // better than 1.
@@ -405,7 +413,7 @@ impl Table {
             ],
             // Queries read only some buckets of each series, so smaller pages reduce unneeded reads.
             Table::RollUpSamples(_) => vec![
-                Column { statistics: true, ..sums("rollup_row", Delta, 1) },
+                ColumnLayout { statistics: true, ..sums("rollup_row", Delta, 1) },
                 sums("stacktrace_id", Plain, 3),
                 sums("value", Plain, 1),
             ],

@@ -2,7 +2,7 @@
 //!
 //! It describes each file with a [`TableLayout`], writes it with a [`TableWriter`], and reads it through a [`TableFolder`].
 
-pub use crate::layout::{Column, Encode, bulk, column, sums};
+pub use crate::layout::{ColumnLayout, Encode, bulk, column, sums};
 pub use crate::read::columns::{Checked, Columns, Decoded};
 pub use crate::read::folder::{DecodedKey, TableFolder};
 pub use crate::read::pieces::joined;
@@ -10,4 +10,4 @@ pub use crate::read::symbols::{MAX_TEXT_BYTES, read_parents};
 pub use crate::read::texts::{TextCursor, TextFilter};
 pub use crate::refusal::corrupt;
 pub use crate::upload::put_file;
-pub use crate::write::table::{Encoded, Group, TableLayout, TableWriter};
+pub use crate::write::table::{Encoded, OpenGroup, TableLayout, TableWriter};

@@ -1,7 +1,7 @@
 //! The files of a summary, and their columns after `service_name`.
 
 use flamestore_block::tables::Encode::{Delta, Dictionary, Plain};
-use flamestore_block::tables::{Column, Encode, TableLayout, TableWriter, bulk, column, sums};
+use flamestore_block::tables::{ColumnLayout, Encode, TableLayout, TableWriter, bulk, column, sums};
 use flamestore_flamegraph::summary::SectionScope;
 use flamestore_memory::Scratch;
 use flamestore_model::Fault;
@@ -85,7 +85,7 @@ impl Table {
     }
 
     /// All columns, in the order of the schema.
-    pub(crate) fn columns(self) -> Vec<Column> {
+    pub(crate) fn columns(self) -> Vec<ColumnLayout> {
         std::iter::once(column("service_name", Dictionary)).chain(self.1.columns()).collect()
     }
 
@@ -181,7 +181,7 @@ impl SummaryTable {
         }
     }
 
-    fn columns(self) -> Vec<Column> {
+    fn columns(self) -> Vec<ColumnLayout> {
         let of_field = |&(path, _, encode): &(&'static str, Kind, Encode)| match (self, encode) {
             (SummaryTable::Minutes, Plain) => bulk(path, encode, 3).with_pages(MINUTE_PAGE_ROWS),
             (SummaryTable::Tree | SummaryTable::FunctionHours, Plain) => sums(path, encode, 3),

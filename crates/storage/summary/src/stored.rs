@@ -21,7 +21,7 @@ use crate::info::{ListedSummary, SummaryInfo};
 use crate::part::Part;
 use crate::read::{SummaryReader, join_sections};
 
-/// What summaries need from the process that reads them.
+/// The functions that summaries need from the process that reads them.
 #[async_trait]
 pub trait SummaryHost: Send + Sync {
     /// Returns whether the names that came from these lookup tables are still valid.

@@ -10,7 +10,7 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use flamestore_block::meta::FileMeta;
-use flamestore_block::tables::{Encoded, Group, TableWriter, put_file};
+use flamestore_block::tables::{Encoded, OpenGroup, TableWriter, put_file};
 use flamestore_block::{Shard, Ulid};
 use flamestore_flamegraph::OrderedTree;
 use flamestore_flamegraph::minutes::MinuteRows;
@@ -106,12 +106,12 @@ pub struct WrittenSummary {
     services: Option<RangeInclusive<String>>,
 }
 
-/// What the `meta.json` of a part has beside its files.
+/// The content of a part's `meta.json`, apart from its files.
 pub struct NewPart {
     pub draft: Ulid,
     pub range: Shard,
     pub sources: Option<Ulid>,
-    /// What the entry of its summary must tell about its range.
+    /// The state of its range, for the entry of its summary.
     pub entry: SummaryInfo,
     pub holes: Vec<Hole>,
 }
@@ -283,7 +283,7 @@ fn without_noise(amount: f64) -> f64 {
 }
 
 /// Begins a row with its service and profile type.
-fn next_row<'a>(table: &'a mut TableWriter, key: &[ByteArray; 2]) -> Result<&'a mut Group, Fault> {
+fn next_row<'a>(table: &'a mut TableWriter, key: &[ByteArray; 2]) -> Result<&'a mut OpenGroup, Fault> {
     let row = table.next_row()?;
     key.iter().enumerate().for_each(|(column, text)| row.text(column, text));
     Ok(row)
@@ -294,7 +294,7 @@ fn next_code_row<'a>(
     table: &'a mut TableWriter,
     key: &[ByteArray; 2],
     code: &CodeRow<'_>,
-) -> Result<&'a mut Group, Fault> {
+) -> Result<&'a mut OpenGroup, Fault> {
     let row = next_row(table, key)?;
     row.text(2, &code.library.into());
     row.text(3, &code.kind.stored_words().into());

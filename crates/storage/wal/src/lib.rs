@@ -26,4 +26,4 @@ pub use open::Recovered;
 pub use options::WalOptions;
 pub use records::{LogDamage, Record, Records};
 pub use segment::{Segment, sync_dir};
-pub use tail::{Excerpt, Tail};
+pub use tail::{LogExcerpt, Tail};

@@ -22,7 +22,7 @@ pub struct Tail {
 
 /// Consecutive records of one segment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Excerpt {
+pub struct LogExcerpt {
     pub first_lsn: u64,
     pub last_lsn: u64,
     /// The salt of the segment, which identifies it.
@@ -58,7 +58,7 @@ impl Tail {
 
     /// Appends the next records to `out` as a segment, until it has `max_bytes`. Returns `None` at the end of the log.
     /// Skips damaged records, which a replay reports.
-    pub fn read(&mut self, out: &mut Vec<u8>, max_bytes: usize) -> Result<Option<Excerpt>, Fault> {
+    pub fn read(&mut self, out: &mut Vec<u8>, max_bytes: usize) -> Result<Option<LogExcerpt>, Fault> {
         let segments = self.segments();
         let first = segments.iter().rposition(|segment| segment.first_lsn <= self.last_lsn + 1).unwrap_or(0);
         for segment in &segments[first..] {
@@ -82,8 +82,8 @@ impl Tail {
         mut records: Records,
         out: &mut Vec<u8>,
         max_bytes: usize,
-    ) -> Result<Option<Excerpt>, Fault> {
-        let (mut excerpt, salt) = (None::<Excerpt>, records.salt);
+    ) -> Result<Option<LogExcerpt>, Fault> {
+        let (mut excerpt, salt) = (None::<LogExcerpt>, records.salt);
         while out.len() < max_bytes || excerpt.is_none() {
             let record = match records.next() {
                 Some(Ok(record)) if record.lsn <= self.last_lsn => continue,
@@ -95,7 +95,7 @@ impl Tail {
             let excerpt = excerpt.get_or_insert_with(|| {
                 out.reserve(usize::try_from(segment.bytes - records.at).unwrap_or(usize::MAX).min(max_bytes));
                 out.extend(Header { salt, first_lsn: record.lsn, synced_lsn: self.last_lsn }.encode());
-                Excerpt { first_lsn: record.lsn, last_lsn: record.lsn, salt }
+                LogExcerpt { first_lsn: record.lsn, last_lsn: record.lsn, salt }
             });
             out.extend(records.last_header);
             out.extend_from_slice(&record.payload);
@@ -157,7 +157,7 @@ mod tests {
             wal.append(vec![vec![Bytes::from_static(b"record")]]).await.unwrap();
             tails.push(wal.tail());
         }
-        let Excerpt { salt, .. } = tails[0].read(&mut Vec::new(), 100).unwrap().unwrap();
+        let LogExcerpt { salt, .. } = tails[0].read(&mut Vec::new(), 100).unwrap().unwrap();
         let found = [(0, 1), (0, 2), (1, 1)].map(|(log, lsn)| tails[log].has_written(lsn, salt).unwrap());
         assert_eq!(found, [true, false, false]);
     }

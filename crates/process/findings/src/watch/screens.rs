@@ -1,4 +1,4 @@
-//! What the evaluation keeps of each subject between its rounds, and how many subjects fit into memory.
+//! The state that the evaluation keeps of each subject between its rounds, and the number of subjects that fit into memory.
 
 use std::collections::{BTreeMap, BTreeSet};
 

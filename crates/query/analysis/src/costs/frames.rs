@@ -9,7 +9,7 @@ use flamestore_flamegraph::summary::{CodeTable, Section, is_cpu_time};
 use flamestore_model::frame::{function_of, is_interpreter_frame, selecting_name};
 use flamestore_model::{Fault, Matcher, Missing, TimeRange, TreeQuery};
 use flamestore_plan::{
-    ChosenSection, Content, Interrupt, Needs, Piece, Plan, Planner, Session, is_day, narrowed, with_origins,
+    ChosenSection, Interrupt, Needs, Piece, Plan, Planner, Session, SummaryContent, is_day, narrowed, with_origins,
     with_visible_series,
 };
 use flamestore_tasks::blocking;
@@ -189,7 +189,7 @@ async fn plan_summaries(
         return Ok((None, false));
     }
     let labels = Vec::from_iter(choice.label().map(str::to_owned));
-    let needs = Needs { select, labels, ..Needs::of(Content::Code(choice.code())) };
+    let needs = Needs { select, labels, ..Needs::of(SummaryContent::Code(choice.code())) };
 
     let whole = |summary: &FoundSummary, overlap| (overlap == summary.window).then_some(overlap);
     let mut plan = planner.plan(tenant, &needs, &whole).await?;

@@ -4,7 +4,7 @@ use flamestore_model::time::DAY_MS;
 
 use super::{MinRise, Rise};
 use crate::fleet::Fleet;
-use crate::function_shares::Key;
+use crate::function_shares::FunctionKey;
 use crate::grid::Grid;
 use crate::history::HistoryScope;
 
@@ -38,7 +38,7 @@ pub(crate) fn rise<'a>(fleet: &'a Fleet, grid: &Grid) -> Option<Rise<'a>> {
     })
 }
 
-fn daily_shares(grid: &Grid, key: Key, from_ms: i64, days: i64) -> Vec<f64> {
+fn daily_shares(grid: &Grid, key: FunctionKey, from_ms: i64, days: i64) -> Vec<f64> {
     let timeline = grid.timeline(&[key]);
     (0..days).filter_map(|day| timeline.median(from_ms + day * DAY_MS, from_ms + (day + 1) * DAY_MS)).collect()
 }

@@ -16,7 +16,7 @@ use flamestore_model::time::{HOUR_MS, MINUTE_MS};
 
 use super::{LASTING_MS, MIN_RISE_FACTOR, MIN_WAIT_FACTOR, MinRise, Rise, end_of_rise};
 use crate::fleet::{Fleet, VersionSpan, usual_length};
-use crate::function_shares::Key;
+use crate::function_shares::FunctionKey;
 use crate::grid::{Grid, divide};
 use crate::history::{History, HistoryScope, ValueMeaning};
 use crate::reader::{Cell, Reader};
@@ -66,7 +66,7 @@ pub(crate) struct Rises<'a> {
 /// A cell in which a function has risen.
 struct Candidate {
     cell: usize,
-    key: Key,
+    key: FunctionKey,
     /// Its higher value in the two cells before, and its value in that cell.
     levels: Sides<f64>,
 }
@@ -214,7 +214,7 @@ impl<'a> Episodes<'a> {
     async fn end<H: History>(
         &self,
         reader: &mut Reader<'_, H>,
-        key: Key,
+        key: FunctionKey,
         from_ms: i64,
         levels: Sides<f64>,
     ) -> Result<Option<i64>, H::Error> {
@@ -250,7 +250,7 @@ impl<'a> Episodes<'a> {
     async fn parts<H: History>(
         &self,
         reader: &mut Reader<'_, H>,
-        key: Key,
+        key: FunctionKey,
         from_ms: i64,
         until_ms: i64,
     ) -> Result<Timeline, H::Error> {
@@ -263,7 +263,7 @@ impl<'a> Episodes<'a> {
     }
 
     /// Returns the values of a function in some cells of one length.
-    fn timeline(&self, cells: &[Cell], step_ms: i64, key: Key) -> Timeline {
+    fn timeline(&self, cells: &[Cell], step_ms: i64, key: FunctionKey) -> Timeline {
         let points = cells.iter().map(|Cell { scope, shares }| {
             Point::exact(scope.from_ms, scope.until_ms, shares.share(&[key]).value * self.total(scope))
         });

@@ -10,7 +10,7 @@ use super::gains::{neighbour_if_risen, places_with_gain};
 use super::{MIN_RISE_FACTOR, RiseSides, RisenPlace};
 use crate::effects::{runtime_change, runtime_share};
 use crate::finding::Evidence;
-use crate::function_shares::Key;
+use crate::function_shares::FunctionKey;
 use crate::places::AmountsByPlace;
 use crate::statistics::CERTAIN_SCORE;
 
@@ -42,7 +42,7 @@ pub(crate) fn risen_places(sides: &RiseSides<'_>) -> Vec<RisenPlace> {
 /// Divides the change of the cost of an instance, to which a place has added an amount.
 fn measured_change(sides: &RiseSides<'_>, function: &str, added: f64) -> MeasuredChange {
     let RiseSides { trees, shares, totals, .. } = sides;
-    let keys = [Key::total(function)];
+    let keys = [FunctionKey::total(function)];
     let runtime = Sides::from_fn(|side| runtime_share(&trees[side], &runtime_work(&trees[side]), &keys, &shares[side]));
     let cost_ratio = totals.after / totals.before;
     let of_function = added / totals.before;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use flamestore_compare::Sides;
 
 use super::MIN_DEVIATION;
-use crate::function_shares::Key;
+use crate::function_shares::FunctionKey;
 use crate::statistics::{CERTAIN_SCORE, Share};
 use crate::suspect::Suspect;
 
@@ -20,7 +20,7 @@ pub(super) struct Hypothesis {
     pub(super) suspect: Suspect,
     pub(super) names: Sides<Arc<str>>,
     /// The keys of its whole function, under both names.
-    pub(super) function_keys: Vec<Key>,
+    pub(super) function_keys: Vec<FunctionKey>,
     /// The share of the first side whose work it has replaced.
     pub(super) replaced: f64,
     /// The change of its whole function, if that is larger than its own.

@@ -15,7 +15,7 @@ use flamestore_compare::{MIN_CAUSE, Side, Sides};
 use super::hypothesis::Hypothesis;
 use super::scatter::median_ratio;
 use super::{Contrast, GROSS_RATIO};
-use crate::function_shares::{FunctionShares, Key, Portion};
+use crate::function_shares::{FunctionKey, FunctionShares, Portion};
 use crate::grid::Grid;
 use crate::history::History;
 use crate::reader::Reader;
@@ -137,7 +137,7 @@ fn instance_counts(contrast: &Contrast) -> Sides<f64> {
 
 /// Causes below one small caller are one change of that caller. Three of 1 % each so pass a limit of 1.5 %.
 fn add_up_by_caller(contrast: &Contrast, hypotheses: &mut [Hypothesis]) {
-    let mut by_caller: BTreeMap<Key, Vec<&mut Suspect>> = BTreeMap::new();
+    let mut by_caller: BTreeMap<FunctionKey, Vec<&mut Suspect>> = BTreeMap::new();
     for Hypothesis { suspect, is_fallback, .. } in hypotheses {
         if !*is_fallback
             && suspect.is_certain
@@ -239,7 +239,7 @@ impl ProcessDifference {
 }
 
 /// Returns the range of a share over some instances if it is gross and beyond sampling, and otherwise 0.
-fn gross_difference(key: Key, instances: &[Arc<FunctionShares>]) -> f64 {
+fn gross_difference(key: FunctionKey, instances: &[Arc<FunctionShares>]) -> f64 {
     let shares = instances.iter().map(|instance| instance.share(&[key]));
     let by_value = |a: &Share, b: &Share| a.value.total_cmp(&b.value);
     let low = shares.clone().min_by(by_value).unwrap_or_default();

@@ -19,7 +19,7 @@ use super::hypothesis::{Hypothesis, SMALL_CHANGE};
 use super::{CLEARLY_MORE, Contrast, GROSS_RATIO, LOWER_LOAD, MAX_CAUSES};
 use crate::cause_site::{Site, callers_of_new_code};
 use crate::effects::{is_of_runtime, runtime_share};
-use crate::function_shares::{FunctionShares, Key, Portion};
+use crate::function_shares::{FunctionKey, FunctionShares, Portion};
 use crate::grid::Grid;
 use crate::statistics::{CERTAIN_SCORE, LIKELY_SCORE, Share};
 use crate::suspect::Suspect;
@@ -136,7 +136,7 @@ impl Proposal<'_> {
     /// Returns the hypothesis of all work below a function of both sides, if its new code is large enough to explain
     /// its growth.
     fn rewritten(&self, name: &str, share_of_new_code: f64) -> Option<Hypothesis> {
-        let values = self.contrast.shares.as_ref().map(|side| side.value(&[Key::total(name)]));
+        let values = self.contrast.shares.as_ref().map(|side| side.value(&[FunctionKey::total(name)]));
         let hypothesis = self.hypothesis(&CauseStacks::whole(name.into(), values))?;
         let Suspect { change, part, levels, .. } = hypothesis.suspect;
         // One that has more than doubled may only be named in more stacks.
@@ -208,7 +208,7 @@ impl Proposal<'_> {
         let Contrast { shares, .. } = self.contrast;
         let total_before = shares.before.total;
         let change = self.added_by(cause.values);
-        let function_keys = distinct([Key::total(&cause.names.before), Key::total(&cause.names.after)]);
+        let function_keys = distinct([FunctionKey::total(&cause.names.before), FunctionKey::total(&cause.names.after)]);
         let part_in_function = self.change_of(&function_keys) / change;
         if change < MIN_CAUSE || part_in_function < 0.5 || may_be_missed(&cause.names.after, change) {
             return None;
@@ -231,7 +231,7 @@ impl Proposal<'_> {
         })
     }
 
-    fn suspect(&self, cause: &CauseStacks, change: f64, function_keys: &[Key]) -> Suspect {
+    fn suspect(&self, cause: &CauseStacks, change: f64, function_keys: &[FunctionKey]) -> Suspect {
         let mut keys = keys_of(cause);
         // The stored stacks differ from those of the cause if a function between was inlined.
         if !(0.5..2.0).contains(&(self.change_of(&keys) / change)) {
@@ -261,7 +261,7 @@ impl Proposal<'_> {
     }
 
     /// Returns the part that the stored stacks of some keys add to the cost, at equal load.
-    fn change_of(&self, keys: &[Key]) -> f64 {
+    fn change_of(&self, keys: &[FunctionKey]) -> f64 {
         let shares = self.contrast.shares_of(keys);
         let totals = self.contrast.totals();
         shares.after.value * totals.after / self.explanation.scale / totals.before - shares.before.value
@@ -275,7 +275,8 @@ impl Proposal<'_> {
         }
         let values = Sides::from_fn(|side| {
             let all = &self.contrast.shares[side];
-            let without = |keys: &[Key]| runtime_share(self.trees[side], &self.is_profiling[side], keys, all).value;
+            let without =
+                |keys: &[FunctionKey]| runtime_share(self.trees[side], &self.is_profiling[side], keys, all).value;
             (without(&[]) - without(&suspect.keys)) * all.total
         });
         self.added_by(values) > suspect.change / 2.0
@@ -312,7 +313,8 @@ impl Proposal<'_> {
     /// not tell, because a function of the program may have to help the garbage collector.
     fn has_runtime_stacks(&self, Suspect { function, keys, .. }: &Suspect) -> bool {
         let all = &self.contrast.shares.after;
-        let runtime_without = |keys: &[Key]| runtime_share(self.trees.after, &self.is_runtime.after, keys, all).value;
+        let runtime_without =
+            |keys: &[FunctionKey]| runtime_share(self.trees.after, &self.is_runtime.after, keys, all).value;
         is_of_runtime(function) && runtime_without(&[]) - runtime_without(keys) > all.share(keys).value / 2.0
     }
 
@@ -326,7 +328,7 @@ impl Proposal<'_> {
     }
 
     /// Returns the part of some stacks of the second side that is not within others.
-    fn part_outside(&self, inner: &[Key], outer: &[Key]) -> f64 {
+    fn part_outside(&self, inner: &[FunctionKey], outer: &[FunctionKey]) -> f64 {
         FunctionShares::without(self.trees.after, outer, 1.0).value(inner) / self.contrast.shares.after.value(inner)
     }
 }
@@ -337,8 +339,8 @@ fn largest_significant(mut all: Vec<Hypothesis>, limit: usize) -> impl Iterator<
     all.into_iter().filter(Hypothesis::is_significant).take(limit)
 }
 
-pub(super) fn keys_of(cause: &CauseStacks) -> Vec<Key> {
-    distinct(cause.sets.iter().map(Key::of))
+pub(super) fn keys_of(cause: &CauseStacks) -> Vec<FunctionKey> {
+    distinct(cause.sets.iter().map(FunctionKey::of))
 }
 
 /// Returns the work of the runtime, if all stacks of a cause are calls of it.
@@ -347,6 +349,6 @@ fn called_work(cause: &CauseStacks) -> Option<RuntimeWork> {
     cause.sets.iter().map(work).reduce(|a, b| if a == b { a } else { None })?
 }
 
-fn distinct(keys: impl IntoIterator<Item = Key>) -> Vec<Key> {
+fn distinct(keys: impl IntoIterator<Item = FunctionKey>) -> Vec<FunctionKey> {
     BTreeSet::from_iter(keys).into_iter().collect()
 }

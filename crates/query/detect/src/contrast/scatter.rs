@@ -9,7 +9,7 @@ use flamestore_compare::{CauseStacks, MAX_CALLER_SHARE, Side, Sides};
 use super::MAX_CAUSES;
 use super::proposal::{Proposal, keys_of};
 use crate::cause_site::lost_share;
-use crate::function_shares::{FunctionShares, Key, values_without};
+use crate::function_shares::{FunctionKey, FunctionShares, values_without};
 use crate::statistics::{FEW_SAMPLES, MIN_DIFFERENCES, Share, excess_variance};
 use crate::suspect::Suspect;
 
@@ -30,7 +30,7 @@ const SCATTER_SHARES: std::ops::Range<f64> = 0.005..0.6;
 
 impl Proposal<'_> {
     /// Returns the relative variance of some stacks by the scatter of the other ones.
-    pub(super) fn scatter_beside(&self, keys: &[Key]) -> f64 {
+    pub(super) fn scatter_beside(&self, keys: &[FunctionKey]) -> f64 {
         let gross = self.explanation.causes.iter().filter(|cause| self.is_gross(cause));
         let mut changed = Vec::from_iter(gross.take(MAX_CAUSES).flat_map(keys_of));
         changed.extend(keys);
@@ -39,7 +39,7 @@ impl Proposal<'_> {
             |is_wanted| excess_variance(common_shares(&rest.before, &rest.after, is_wanted, SCATTER_SHARES.start));
         // Self values vary more than totals. That matters for stacks that end in one function, and averages out over
         // many.
-        variance(Key::is_total).max(variance(Key::is_self_value) * self.concentration(keys))
+        variance(FunctionKey::is_total).max(variance(FunctionKey::is_self_value) * self.concentration(keys))
     }
 
     fn is_gross(&self, cause: &CauseStacks) -> bool {
@@ -47,7 +47,7 @@ impl Proposal<'_> {
     }
 
     /// Returns the shares of a side without some keys, and without the work of the runtime or a profiler.
-    pub(super) fn program_without(&self, side: Side, keys: &[Key]) -> FunctionShares {
+    pub(super) fn program_without(&self, side: Side, keys: &[FunctionKey]) -> FunctionShares {
         let tree = self.trees[side];
         let mut values = values_without(tree, keys);
         for (node, value) in values.iter_mut().enumerate() {
@@ -60,7 +60,7 @@ impl Proposal<'_> {
 
     /// Returns the Herfindahl index of the leaf functions of some stacks: 1 for a single leaf, and 0.1 for ten equal
     /// ones.
-    fn concentration(&self, keys: &[Key]) -> f64 {
+    fn concentration(&self, keys: &[FunctionKey]) -> f64 {
         let all = &self.contrast.shares.before;
         let rest = FunctionShares::without(self.trees.before, keys, 1.0);
         let leaves = all.iter().filter(|(key, _)| key.is_self_value());
@@ -73,7 +73,7 @@ impl Proposal<'_> {
     /// scatter.
     pub(super) fn is_new_work(&self, suspect: &Suspect) -> bool {
         let Some(caller) = &suspect.site.caller else { return true };
-        let keys = [Key::total(caller)];
+        let keys = [FunctionKey::total(caller)];
         let Sides { before, after } = self.contrast.shares_of(&keys);
         if before.value >= MAX_CALLER_SHARE {
             return true;
@@ -98,7 +98,7 @@ impl Proposal<'_> {
 /// enough samples: in a flat profile, one job can outweigh all large ones.
 pub(super) fn median_ratio(left: &FunctionShares, right: &FunctionShares) -> Option<f64> {
     let min_share = SCATTER_SHARES.start.min(FEW_SAMPLES / left.samples.min(right.samples));
-    let mut pairs = common_shares(left, right, Key::is_self_value, min_share);
+    let mut pairs = common_shares(left, right, FunctionKey::is_self_value, min_share);
     if pairs.len() < MIN_DIFFERENCES {
         return None;
     }
@@ -118,7 +118,7 @@ pub(super) fn median_ratio(left: &FunctionShares, right: &FunctionShares) -> Opt
 fn common_shares(
     left: &FunctionShares,
     right: &FunctionShares,
-    is_wanted: fn(Key) -> bool,
+    is_wanted: fn(FunctionKey) -> bool,
     min_share: f64,
 ) -> Vec<[Share; 2]> {
     let keys = left.iter().filter(|(key, share)| is_wanted(*key) && (min_share..SCATTER_SHARES.end).contains(share));
@@ -144,7 +144,7 @@ mod tests {
             merger.add_child(main, &format!("f{samples}"), samples);
         }
         let shares = FunctionShares::without(&merger.finish(), &[], 1.0);
-        let used = common_shares(&shares, &shares, Key::is_total, SCATTER_SHARES.start).into_iter();
+        let used = common_shares(&shares, &shares, FunctionKey::is_total, SCATTER_SHARES.start).into_iter();
         assert_eq!(Vec::from_iter(used.map(|[share, _]| (1000.0 * share.value).round())), [6.0, 440.0, 550.0]);
     }
 }

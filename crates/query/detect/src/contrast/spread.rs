@@ -21,7 +21,7 @@ use super::proposal::Proposal;
 use super::scatter::median_ratio;
 use super::{CLEARLY_MORE, Contrast, instances};
 use crate::cause_site::Site;
-use crate::function_shares::{FunctionShares, Key, Portion};
+use crate::function_shares::{FunctionKey, FunctionShares, Portion};
 use crate::grid::Grid;
 use crate::history::History;
 use crate::reader::Reader;
@@ -91,7 +91,7 @@ pub(super) async fn confirm<H: History>(
 }
 
 /// Self values do not overlap, so their shares add up.
-fn risen_self_values(sides: &Sides<FunctionShares>) -> Vec<Key> {
+fn risen_self_values(sides: &Sides<FunctionShares>) -> Vec<FunctionKey> {
     let keys = sides.after.iter().map(|(key, _)| key).filter(|key| key.is_self_value());
     keys.filter(|key| sides.before.share(&[*key]).score(sides.after.share(&[*key]), 0.0) >= LIKELY_SCORE).collect()
 }

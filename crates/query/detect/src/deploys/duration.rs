@@ -12,7 +12,7 @@ use crate::change_point::{MIN_DURATION_MS, locate_change, recovery};
 use crate::contrast::{Contrast, Exposure};
 use crate::finding::Finding;
 use crate::fleet::{Fleet, VersionSpan};
-use crate::function_shares::{Key, Portion};
+use crate::function_shares::{FunctionKey, Portion};
 use crate::grid::Grid;
 use crate::history::History;
 use crate::reader::Reader;
@@ -100,7 +100,7 @@ fn measured_deploys(deploys: &[Deploy], index: usize) -> impl Iterator<Item = &D
 /// A fix takes back half of the rise of the slower stacks, and a quarter of it in their whole function. If only the
 /// stacks fall, or if the function was renamed or inlined, the work has moved.
 fn outcome(later: &Contrast, suspect: &Suspect) -> Outcome {
-    let function = Key::total(&suspect.function);
+    let function = FunctionKey::total(&suspect.function);
     let have_stacks_fallen = later.rise(suspect.portion()) < -0.5 * suspect.rise();
     let has_function_fallen = later.rise(Portion { keys: &[function], ..suspect.portion() }) < -0.25 * suspect.rise();
     if !have_stacks_fallen {

@@ -6,7 +6,7 @@ use flamestore_report::traffic::TrafficChange;
 use serde::{Deserialize, Serialize};
 
 use super::{Evidence, Finding, LeakEvidence};
-use crate::function_shares::Key;
+use crate::function_shares::FunctionKey;
 use crate::history::HistoryScope;
 
 /// It keeps the facts that a recheck needs. An episode and a creep come back as a share.
@@ -26,7 +26,7 @@ pub(super) struct StoredFinding {
     before: ShareEstimate,
     after: ShareEstimate,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    beside: Vec<Key>,
+    beside: Vec<FunctionKey>,
     change: f64,
     cost: f64,
     growth_per_hour: Option<f64>,

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::function_shares::{FunctionShares, Key};
+use crate::function_shares::{FunctionKey, FunctionShares};
 
 /// The number of the largest functions whose shares are remembered, which keeps the state of a profile type below two
 /// kilobytes. A smaller function is noticed when it exceeds the smallest of them. Below that, its change waits for the
@@ -30,11 +30,11 @@ struct Packed(u32, u16, u16, u8);
 pub(super) struct Remembered(Box<[Packed]>);
 
 impl Remembered {
-    pub(super) fn of(functions: impl Iterator<Item = (Key, Usual)>) -> Remembered {
+    pub(super) fn of(functions: impl Iterator<Item = (FunctionKey, Usual)>) -> Remembered {
         Remembered(functions.map(|(key, usual)| pack(key, usual)).collect())
     }
 
-    pub(super) fn get(&self, key: Key) -> Option<Usual> {
+    pub(super) fn get(&self, key: FunctionKey) -> Option<Usual> {
         let Packed(_, share, deviation, windows_above) =
             self.0.iter().copied().find(|&Packed(hash, ..)| hash == hash_of(key))?;
         Some(Usual { share: f64::from(share) * UNIT, deviation: f64::from(deviation) * UNIT, windows_above })
@@ -48,8 +48,8 @@ impl Remembered {
 }
 
 /// Returns the functions to remember: those with the largest shares, callees included. Equal shares count once.
-pub(super) fn largest_functions(window: &FunctionShares) -> Vec<(Key, f64)> {
-    let mut shares: Vec<(Key, f64)> = window.iter().filter(|(key, _)| key.is_total()).collect();
+pub(super) fn largest_functions(window: &FunctionShares) -> Vec<(FunctionKey, f64)> {
+    let mut shares: Vec<(FunctionKey, f64)> = window.iter().filter(|(key, _)| key.is_total()).collect();
     shares.sort_by(|(_, a), (_, b)| b.total_cmp(a));
     // Of a chain of functions with the same stacks, one is enough.
     shares.dedup_by(|(_, a), (_, b)| a == b);
@@ -57,12 +57,12 @@ pub(super) fn largest_functions(window: &FunctionShares) -> Vec<(Key, f64)> {
     shares
 }
 
-fn pack(key: Key, usual: Usual) -> Packed {
+fn pack(key: FunctionKey, usual: Usual) -> Packed {
     let units = |share: f64| (share / UNIT).round() as u16;
     Packed(hash_of(key), units(usual.share), units(usual.deviation), usual.windows_above)
 }
 
-fn hash_of(key: Key) -> u32 {
+fn hash_of(key: FunctionKey) -> u32 {
     (key.0 >> 32) as u32
 }
 

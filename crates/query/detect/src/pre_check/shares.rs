@@ -12,7 +12,7 @@ use super::remembered::{Remembered, Usual, largest_functions};
 use super::{MIN_DEVIATION, WINDOW_MS, end_of_due_window, has_risen};
 use crate::amounts::episodes;
 use crate::contrast::MIN_SAMPLES;
-use crate::function_shares::{FunctionShares, Key};
+use crate::function_shares::{FunctionKey, FunctionShares};
 use crate::history::{History, HistoryScope, ValueMeaning};
 use crate::reader::shares_of;
 use crate::statistics::{CLEAR_SCORE, Share};
@@ -64,7 +64,7 @@ impl SharesCheck {
     }
 
     /// Updates the usual shares. Returns the functions that have been above them for long enough.
-    fn note_shares(&mut self, window: &FunctionShares) -> Vec<Key> {
+    fn note_shares(&mut self, window: &FunctionShares) -> Vec<FunctionKey> {
         let unknown_share = self.functions.share_of_unknown();
         let mut risen = Vec::new();
         let mut updated = Vec::new();

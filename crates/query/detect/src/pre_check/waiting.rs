@@ -9,7 +9,7 @@ use super::remembered::{Remembered, Usual, largest_functions};
 use super::{WINDOW_MS, end_of_due_window};
 use crate::amounts::episodes;
 use crate::fleet::Fleet;
-use crate::function_shares::Key;
+use crate::function_shares::FunctionKey;
 use crate::history::{History, HistoryScope, ValueMeaning};
 use crate::reader::shares_of;
 
@@ -41,7 +41,7 @@ impl WaitingCheck {
         let is_longer = |old_share: f64, share: f64| is_longer(old_share * self.total as f64, share * total, measure);
         let functions = largest_functions(&window);
         let unknown_share = self.functions.share_of_unknown();
-        let remembered = |key: Key| self.functions.get(key).map(|usual| usual.share).or(unknown_share);
+        let remembered = |key: FunctionKey| self.functions.get(key).map(|usual| usual.share).or(unknown_share);
         let mut has_risen =
             functions.iter().any(|(key, share)| remembered(*key).is_some_and(|old| is_longer(old, *share)));
         if has_risen {

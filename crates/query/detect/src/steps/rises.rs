@@ -16,7 +16,7 @@ use super::MIN_AGE_MS;
 use crate::change_point::MIN_DURATION_MS;
 use crate::contrast::MIN_DEVIATION;
 use crate::deploys::MIN_EARLY_CHANGE;
-use crate::function_shares::Key;
+use crate::function_shares::FunctionKey;
 use crate::grid::Grid;
 use crate::history::HistoryScope;
 use crate::reader::Cell;
@@ -30,7 +30,7 @@ const MAX_WIDE_SAMPLES: f64 = 20_000.0;
 /// A rise of a key within some cells.
 #[derive(Debug)]
 pub(super) struct ShareRise {
-    pub(super) key: Key,
+    pub(super) key: FunctionKey,
     pub(super) scope: HistoryScope,
     pub(super) levels: Sides<f64>,
     /// Its size in standard deviations.
@@ -55,7 +55,7 @@ struct Shape {
 }
 
 /// Returns the lasting rises of a key. Of overlapping ones, the clearest stays.
-pub(super) fn lasting_rises(grid: &Grid, key: Key) -> Vec<ShareRise> {
+pub(super) fn lasting_rises(grid: &Grid, key: FunctionKey) -> Vec<ShareRise> {
     let timeline = grid.timeline(&[key]);
     let mut all = Vec::from_iter(shapes(&timeline).flat_map(|shape| rises_of_shape(grid, key, &timeline, shape)));
     all.sort_by(|a, b| b.score.total_cmp(&a.score));
@@ -100,7 +100,7 @@ fn shapes(timeline: &Timeline) -> impl Iterator<Item = Shape> {
     all.filter(move |shape| shape.width <= 3 || shape.width as f64 * samples_of_cell <= MAX_WIDE_SAMPLES)
 }
 
-fn rises_of_shape(grid: &Grid, key: Key, timeline: &Timeline, Shape { width, gap }: Shape) -> Vec<ShareRise> {
+fn rises_of_shape(grid: &Grid, key: FunctionKey, timeline: &Timeline, Shape { width, gap }: Shape) -> Vec<ShareRise> {
     let points = &timeline.points;
     let lag_ms = (width.min(2) + gap) as f64 * timeline.step_ms as f64;
     // Most keys have no candidate, and need no variance.

@@ -20,7 +20,7 @@ use flamestore_model::{Fault, FramePatterns, Select, StackFilter, TimeRange};
 use super::borders::crossing_queries;
 use super::execute::{MissedServices, PieceRead, add_reads};
 use super::interrupt::Interrupt;
-use super::plan::{ChosenSection, Content, Needs, PARALLEL_OF_ONE_SERVICE, Piece, Plan, whole_buckets};
+use super::plan::{ChosenSection, Needs, PARALLEL_OF_ONE_SERVICE, Piece, Plan, SummaryContent, whole_buckets};
 use super::projection::Projection;
 use crate::limits::TenantLimits;
 use crate::session::Session;
@@ -116,7 +116,7 @@ impl Projection for FunctionHistory<'_> {
             labels: options.group_by.clone(),
             annotations: true,
             prefers_hours: self.steps.step_nanos % DAY_NANOS != 0 || self.steps.from_nanos % DAY_NANOS != 0,
-            ..Needs::of(Content::Code(CodeTable::Functions))
+            ..Needs::of(SummaryContent::Code(CodeTable::Functions))
         }
     }
 

@@ -5,7 +5,7 @@ use flamestore_model::labels::names::{SERVICE_NAME, is_within_service};
 use flamestore_model::{Fault, LabelQuery, LabelsWanted, MatchOp, Matcher, Select, Selector, TimeRange};
 
 use super::LONG_RANGE_NANOS;
-use super::plan::{Content, Needs, Plan, Planner, is_day};
+use super::plan::{Needs, Plan, Planner, SummaryContent, is_day};
 use crate::limits::TenantLimits;
 use crate::session::Session;
 
@@ -25,8 +25,8 @@ impl Session {
 
     async fn plan_labels(&self, tenant: &TenantLimits, query: &LabelQuery) -> Result<Option<Plan>, Fault> {
         let (content, mut labels) = match &query.wanted {
-            LabelsWanted::Of(names) => (Content::LabelValues, names.clone()),
-            LabelsWanted::Names => (Content::LabelNames, Vec::new()),
+            LabelsWanted::Of(names) => (SummaryContent::LabelValues, names.clone()),
+            LabelsWanted::Names => (SummaryContent::LabelNames, Vec::new()),
             LabelsWanted::All | LabelsWanted::AllAndPeriod => return Ok(None),
         };
         labels.sort_unstable();
@@ -36,7 +36,7 @@ impl Session {
         let part_of = |summary: &FoundSummary, overlap| {
             let is_exact = match content {
                 // A section also has the names of series near its window.
-                Content::LabelNames => query.select.range.covers(summary.inputs),
+                SummaryContent::LabelNames => query.select.range.covers(summary.inputs),
                 _ => !is_day(summary) || overlap == summary.window,
             };
             is_exact.then_some(overlap)

@@ -13,7 +13,7 @@ use flamestore_model::{Fault, ProfileType, Select, TimeRange};
 
 use super::execute::{PieceRead, add_reads};
 use super::interrupt::Interrupt;
-use super::plan::{ChosenSection, Content, Needs, PARALLEL_OF_ONE_SERVICE, Piece, Plan, whole_buckets};
+use super::plan::{ChosenSection, Needs, PARALLEL_OF_ONE_SERVICE, Piece, Plan, SummaryContent, whole_buckets};
 use super::projection::Projection;
 use crate::limits::TenantLimits;
 use crate::session::Session;
@@ -63,7 +63,7 @@ impl Projection for QuantityLoads<'_> {
             annotations: options.step_ms.is_some(),
             prefers_samples: options.exemplars,
             cuts: self.cuts,
-            ..Needs::of(Content::Load)
+            ..Needs::of(SummaryContent::Load)
         }
     }
 
@@ -108,7 +108,7 @@ impl Projection for SeriesLoads<'_> {
             labels: self.query.options.group_by.clone(),
             annotations: true,
             cuts: self.cuts,
-            ..Needs::of(Content::Load)
+            ..Needs::of(SummaryContent::Load)
         }
     }
 

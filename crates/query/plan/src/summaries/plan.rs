@@ -36,7 +36,7 @@ pub struct Needs {
     pub select: Select,
     /// The labels whose values the answer has.
     pub labels: Vec<String>,
-    pub content: Content,
+    pub content: SummaryContent,
     /// The answer has the annotations of profiles, which summaries lack.
     pub annotations: bool,
     /// Summaries are used only where no samples remain.
@@ -50,7 +50,7 @@ pub struct Needs {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Content {
+pub enum SummaryContent {
     LabelNames,
     LabelValues,
     /// Only the plain sums of whole sections.
@@ -61,7 +61,7 @@ pub enum Content {
 }
 
 impl Needs {
-    pub fn of(content: Content) -> Self {
+    pub fn of(content: SummaryContent) -> Self {
         let select = Select::everything(TimeRange::EMPTY);
         Needs {
             select,
@@ -77,7 +77,7 @@ impl Needs {
 
     /// Returns whether the answer has only services and profile types, which sections have beside their labels.
     fn lists_sections(&self) -> bool {
-        self.content == Content::LabelValues
+        self.content == SummaryContent::LabelValues
             && self.select.profile_type.is_none()
             && self.labels.iter().all(|it| it == SERVICE_NAME || it == PROFILE_TYPE)
     }
@@ -97,7 +97,7 @@ impl Needs {
     }
 
     pub fn is_code_of_cpu_time(&self) -> bool {
-        matches!(self.content, Content::Code(_)) && self.select.profile_type.as_ref().is_some_and(is_cpu_time)
+        matches!(self.content, SummaryContent::Code(_)) && self.select.profile_type.as_ref().is_some_and(is_cpu_time)
     }
 }
 

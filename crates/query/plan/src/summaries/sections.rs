@@ -14,7 +14,7 @@ use flamestore_model::{Fault, Label, LabelSet, Matcher, Selector, TimeRange, val
 use flamestore_tasks::blocking;
 use foldhash::{HashMap, HashSet};
 
-use super::plan::{Choice, ChosenSection, Content, Needs, is_day};
+use super::plan::{Choice, ChosenSection, Needs, SummaryContent, is_day};
 
 /// The criteria by which a plan selects the sections of each summary.
 pub(super) struct Question {
@@ -102,7 +102,7 @@ impl Question {
         } else {
             files.sections_with_some_labels(&|section| !self.knows(section) && self.admits(&section.service)).await?
         };
-        if let (Content::Code(_) | Content::Tree, Some(changed), false) =
+        if let (SummaryContent::Code(_) | SummaryContent::Tree, Some(changed), false) =
             (self.needs.content, &mut choice.summary.changed, choice.is_final)
         {
             for same in sections.chunk_by(|a, b| a.symbol_tables == b.symbol_tables) {
@@ -123,10 +123,10 @@ impl Question {
     async fn read(&self, files: &dyn SummaryFiles, scope: SectionScope) -> Result<Arc<[Section]>, Fault> {
         let ahead = async {
             match self.needs.content {
-                Content::LabelNames | Content::LabelValues | Content::Totals => {}
-                Content::Load => files.open_ahead(scope, SummaryFile::Load).await,
-                Content::Tree => files.open_ahead(scope, SummaryFile::Tree).await,
-                Content::Code(table) => files.open_ahead(scope, SummaryFile::Code(table)).await,
+                SummaryContent::LabelNames | SummaryContent::LabelValues | SummaryContent::Totals => {}
+                SummaryContent::Load => files.open_ahead(scope, SummaryFile::Load).await,
+                SummaryContent::Tree => files.open_ahead(scope, SummaryFile::Tree).await,
+                SummaryContent::Code(table) => files.open_ahead(scope, SummaryFile::Code(table)).await,
             }
         };
         futures::join!(files.sections_of(scope, self.needs.select.profile_type.as_ref()), ahead).0
@@ -140,7 +140,8 @@ impl Question {
 
     /// A list of values has those that are stored, so it lacks nothing.
     fn used_labels(&self) -> Option<UsedLabels<'_>> {
-        let group_by: &[String] = if self.needs.content == Content::LabelValues { &[] } else { &self.needs.labels };
+        let group_by: &[String] =
+            if self.needs.content == SummaryContent::LabelValues { &[] } else { &self.needs.labels };
         UsedLabels::of(&self.selector, group_by)
     }
 
@@ -187,9 +188,9 @@ impl Selecting {
         let (question, sections) = (self.question.clone(), self.sections.clone());
         let names = self.compared_labels();
         let of_marks: &[&str] = match question.needs.content {
-            Content::Load | Content::Code(_) => &MARK_LABELS,
-            Content::Totals | Content::Tree => &PROFILER_LABELS,
-            Content::LabelNames | Content::LabelValues => &[],
+            SummaryContent::Load | SummaryContent::Code(_) => &MARK_LABELS,
+            SummaryContent::Totals | SummaryContent::Tree => &PROFILER_LABELS,
+            SummaryContent::LabelNames | SummaryContent::LabelValues => &[],
         };
         let used = question.used_labels();
         let is_read =
@@ -275,8 +276,8 @@ impl Selecting {
             return Verdict::Excluded;
         }
         let varying: Vec<&String> = needs.labels.iter().filter(|name| labels.value(name).is_none()).collect();
-        let lists_labels =
-            needs.content == Content::LabelNames || (needs.content == Content::LabelValues && !varying.is_empty());
+        let lists_labels = needs.content == SummaryContent::LabelNames
+            || (needs.content == SummaryContent::LabelValues && !varying.is_empty());
         // Without samples, the sums of an hour outlast a deletion near it. Its lists of labels may have deleted ones.
         let times =
             if *is_final && !lists_labels { DeletedPart::times_of(section, summary.window) } else { TimeRange::ALL };
@@ -288,12 +289,12 @@ impl Selecting {
         }
         // A listed value can be that of a profile near the window, or of another group.
         let is_listed = matches!(varying[..], [name] if labels.list(name).is_some())
-            && needs.content == Content::LabelValues
+            && needs.content == SummaryContent::LabelValues
             && section.scope == SectionScope::Service
             && needs.select.range.covers(summary.inputs);
         if matches.is_some() && (varying.is_empty() || is_listed) {
             let lacks_details = match needs.content {
-                Content::Tree => section.tree.is_none(),
+                SummaryContent::Tree => section.tree.is_none(),
                 _ => needs.cuts_in(summary.window).is_some() && section.minutes.is_none(),
             };
             let is_exact = has_profile.is_some() && !(needs.annotations && section.has_annotations) && !lacks_details;
@@ -302,9 +303,9 @@ impl Selecting {
         let undecided = selector.matchers.iter().filter(|matcher| labels.match_one(matcher).is_none());
         let mut unknown = undecided.map(|matcher| &matcher.name).chain(varying);
         let has_content = match needs.content {
-            Content::LabelValues | Content::Totals | Content::Load => true,
-            Content::Code(_) => needs.is_code_of_cpu_time(),
-            Content::LabelNames | Content::Tree => false,
+            SummaryContent::LabelValues | SummaryContent::Totals | SummaryContent::Load => true,
+            SummaryContent::Code(_) => needs.is_code_of_cpu_time(),
+            SummaryContent::LabelNames | SummaryContent::Tree => false,
         };
         // The type is undecided if only some series are of OpenTelemetry.
         let is_in_groups = unknown.all(|name| may_divide(name) || name == PROFILE_TYPE);
@@ -314,18 +315,18 @@ impl Selecting {
     fn choose(&mut self, section: &Section, labels: &SharedLabels) -> Result<(), Fault> {
         let needs = &self.question.needs;
         match needs.content {
-            Content::LabelNames => {
+            SummaryContent::LabelNames => {
                 for name in SharedLabels::parse_names(&section.labels)? {
                     if !self.label_names.contains(&*name) {
                         self.label_names.insert(name.into_owned());
                     }
                 }
             }
-            Content::LabelValues => {
+            SummaryContent::LabelValues => {
                 let sets = value_sets(labels, &needs.labels);
                 self.found.label_sets.extend(sets.into_iter().filter(|set| !set.is_empty()));
             }
-            Content::Totals | Content::Load | Content::Tree | Content::Code(_) => {
+            SummaryContent::Totals | SummaryContent::Load | SummaryContent::Tree | SummaryContent::Code(_) => {
                 let section = Section { labels: self.no_text.clone(), ..section.clone() };
                 let list = match section.scope {
                     SectionScope::Service => &mut self.found.services,
@@ -357,9 +358,9 @@ fn value_sets(labels: &SharedLabels, names: &[String]) -> Vec<LabelSet> {
 }
 
 /// Returns whether a section has data of a range, or `None` if that is unknown. Only labels need a profile that starts in it.
-fn has_profile(section: &Section, range: TimeRange, content: Content) -> Option<bool> {
+fn has_profile(section: &Section, range: TimeRange, content: SummaryContent) -> Option<bool> {
     match section.times.filter(|times| times.overlaps(range)) {
-        _ if matches!(content, Content::Totals | Content::Load | Content::Code(_)) => Some(true),
+        _ if matches!(content, SummaryContent::Totals | SummaryContent::Load | SummaryContent::Code(_)) => Some(true),
         None => Some(false),
         Some(times) => (range.contains(times.from_nanos) || range.contains(times.to_nanos)).then_some(true),
     }

@@ -6,7 +6,7 @@ use flamestore_flamegraph::summary::{SummaryFile, may_divide};
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, Select, TimeRange};
 
-use super::plan::{Content, Needs, PartOf, divide, open_ahead};
+use super::plan::{Needs, PartOf, SummaryContent, divide, open_ahead};
 use crate::limits::TenantLimits;
 use crate::session::Session;
 
@@ -71,19 +71,24 @@ fn needs_instances(needs: &Needs) -> bool {
     names.any(|name| !name.starts_with("__") && !may_divide(name))
 }
 
-fn open_work(content: Content) -> f64 {
-    if matches!(content, Content::Code(_)) { OPEN_WITH_NAMES_WORK } else { OPEN_WORK }
+fn open_work(content: SummaryContent) -> f64 {
+    if matches!(content, SummaryContent::Code(_)) { OPEN_WITH_NAMES_WORK } else { OPEN_WORK }
 }
 
 /// Returns the work of reading a range from blocks.
-fn block_work(blocks: &[BlockSize], range: TimeRange, content: Content) -> f64 {
+fn block_work(blocks: &[BlockSize], range: TimeRange, content: SummaryContent) -> f64 {
     let mut work = 0.0;
     for block in blocks.iter().filter(|block| block.range.overlaps(range)) {
         let rows = match content {
-            Content::LabelNames | Content::LabelValues if range.covers(block.range) => 0.0,
+            SummaryContent::LabelNames | SummaryContent::LabelValues if range.covers(block.range) => 0.0,
             // Only the times of its profiles tell whether a series is in the range.
-            Content::LabelNames | Content::LabelValues | Content::Totals | Content::Load => block.profiles as f64,
-            Content::Code(_) | Content::Tree => block.profiles as f64 + block.samples as f64 * SAMPLE_WORK,
+            SummaryContent::LabelNames
+            | SummaryContent::LabelValues
+            | SummaryContent::Totals
+            | SummaryContent::Load => block.profiles as f64,
+            SummaryContent::Code(_) | SummaryContent::Tree => {
+                block.profiles as f64 + block.samples as f64 * SAMPLE_WORK
+            }
         };
         let share = block.range.share_in(range);
         work += open_work(content) + block.series as f64 * SERIES_WORK;

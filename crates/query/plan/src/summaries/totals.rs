@@ -13,7 +13,7 @@ use super::LONG_RANGE_NANOS;
 use super::execute::{PieceRead, add_reads};
 use super::function::{batches, matches, only_function, parallel_reads};
 use super::interrupt::Interrupt;
-use super::plan::{Content, Needs, Plan};
+use super::plan::{Needs, Plan, SummaryContent};
 use super::projection::Projection;
 use crate::limits::TenantLimits;
 use crate::session::Session;
@@ -41,7 +41,8 @@ impl<'a> GroupTotals<'a> {
 #[async_trait]
 impl Projection for GroupTotals<'_> {
     fn needs(&self) -> Needs {
-        let content = if self.function.is_some() { Content::Code(CodeTable::Functions) } else { Content::Totals };
+        let content =
+            if self.function.is_some() { SummaryContent::Code(CodeTable::Functions) } else { SummaryContent::Totals };
         Needs {
             select: self.query.select.clone(),
             labels: self.labels.to_vec(),

@@ -14,7 +14,7 @@ use flamestore_tasks::blocking;
 
 use super::execute::{PieceRead, add_reads};
 use super::interrupt::Interrupt;
-use super::plan::{Content, Needs, Piece, Plan};
+use super::plan::{Needs, Piece, Plan, SummaryContent};
 use super::projection::Projection;
 use crate::limits::TenantLimits;
 use crate::session::Session;
@@ -44,7 +44,7 @@ impl<'a> DayTrees<'a> {
 #[async_trait]
 impl Projection for DayTrees<'_> {
     fn needs(&self) -> Needs {
-        Needs { select: self.query.select.clone(), needs_profiles: true, ..Needs::of(Content::Tree) }
+        Needs { select: self.query.select.clone(), needs_profiles: true, ..Needs::of(SummaryContent::Tree) }
     }
 
     fn part_of(&self, summary: &FoundSummary, overlap: TimeRange) -> Option<TimeRange> {

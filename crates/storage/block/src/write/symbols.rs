@@ -6,7 +6,7 @@ use parquet::data_type::ByteArray;
 use crate::layout::Table;
 use crate::write::rollup::SameFunctions;
 use crate::write::stream::{DatasetStream, FunctionRow, LocationRow};
-use crate::write::table::{EncodeOptions, Encoded, Group, TableWriter};
+use crate::write::table::{EncodeOptions, Encoded, OpenGroup, TableWriter};
 
 pub(crate) struct SymbolTables {
     functions: TableWriter,
@@ -125,7 +125,7 @@ fn too_many() -> Fault {
     )
 }
 
-fn function(g: &mut Group, service: &ByteArray, id: u32, row: FunctionRow<'_>) -> Result<(), Fault> {
+fn function(g: &mut OpenGroup, service: &ByteArray, id: u32, row: FunctionRow<'_>) -> Result<(), Fault> {
     g.text(0, service);
     g.u32(1, id);
     g.text(2, &ByteArray::from(row.name));
@@ -156,7 +156,7 @@ fn reuse<'t>(text: &'t mut Option<ByteArray>, now: &str) -> &'t ByteArray {
 }
 
 fn location(
-    g: &mut Group,
+    g: &mut OpenGroup,
     service: &ByteArray,
     id: u32,
     index: usize,

@@ -18,7 +18,7 @@ use parquet::file::writer::{SerializedFileWriter, SerializedPageWriter, TrackedW
 use parquet::schema::parser::parse_message_type;
 use parquet::schema::types::{ColumnDescPtr, ColumnPath, TypePtr};
 
-use crate::layout::{Column, Encode, Optional, Packing, REVISION, Table};
+use crate::layout::{ColumnLayout, Encode, Optional, Packing, REVISION, Table};
 use crate::meta::FileMeta;
 use crate::refusal::unwritable;
 use crate::write::pieces::Checksums;
@@ -27,7 +27,7 @@ use crate::write::sink::{FileContent, Sink};
 
 /// Number of rows that are buffered before they are encoded.
 pub(crate) const BATCH_ROWS: usize = 8 << 10;
-/// Maximum size of a page before compression. [`Column::page_rows`] limits it too.
+/// Maximum size of a page before compression. [`ColumnLayout::page_rows`] limits it too.
 const PAGE_BYTES: usize = 1 << 20;
 /// Maximum size of a dictionary. Above it, the encoder switches to plain values. Dictionaries of [`MAX_DISTINCT`]
 /// values fit.
@@ -72,7 +72,7 @@ pub struct TableLayout {
     /// In the text form of the Parquet format.
     pub schema: String,
     /// In the order of the schema.
-    pub columns: Vec<Column>,
+    pub columns: Vec<ColumnLayout>,
     /// The columns that rows are sorted by, as indexes of `columns`.
     pub sorted_by: &'static [i32],
 }
@@ -81,7 +81,7 @@ pub struct TableWriter {
     layout: TableLayout,
     options: EncodeOptions,
     file: SerializedFileWriter<Sink>,
-    open: Option<Group>,
+    open: Option<OpenGroup>,
 }
 
 impl TableWriter {
@@ -113,7 +113,7 @@ impl TableWriter {
 
     /// Heap memory of the open row group, and of the file if it is not on disk.
     pub(crate) fn held_bytes(&self) -> usize {
-        self.file.inner().held_bytes() + self.open.as_ref().map_or(0, Group::held_bytes)
+        self.file.inner().held_bytes() + self.open.as_ref().map_or(0, OpenGroup::held_bytes)
     }
 
     /// Closes the open row group and opens another. The columns in `dictionaries` use a dictionary in the new one.
@@ -124,12 +124,12 @@ impl TableWriter {
         let schema = self.file.schema_descr();
         let columns =
             (0..self.layout.columns.len()).map(|i| ColumnBuffer::new(schema.column(i), properties.clone())).collect();
-        self.open = Some(Group { file: self.layout.file, columns, waiting: 0, rows: 0 });
+        self.open = Some(OpenGroup { file: self.layout.file, columns, waiting: 0, rows: 0 });
         Ok(())
     }
 
     /// Returns the open row group.
-    pub(crate) fn group(&mut self) -> Result<&mut Group, Fault> {
+    pub(crate) fn group(&mut self) -> Result<&mut OpenGroup, Fault> {
         if self.open.is_none() {
             self.open(&[])?;
         }
@@ -145,7 +145,7 @@ impl TableWriter {
     }
 
     /// Returns the row group for the next row. Opens a new one if the current one is full.
-    pub fn next_row(&mut self) -> Result<&mut Group, Fault> {
+    pub fn next_row(&mut self) -> Result<&mut OpenGroup, Fault> {
         if self.open.as_ref().is_some_and(|group| group.rows >= MAX_GROUP_ROWS) {
             self.open(&[])?;
         }
@@ -219,7 +219,7 @@ fn properties(
 }
 
 /// One row group. Columns are identified by their index. A row is complete when every column has its value.
-pub struct Group {
+pub struct OpenGroup {
     file: &'static str,
     columns: Vec<ColumnBuffer>,
     /// Number of rows that are not encoded yet.
@@ -339,7 +339,7 @@ fn move_all<T: DataType>(
     Ok(())
 }
 
-impl Group {
+impl OpenGroup {
     pub fn u32(&mut self, column: usize, value: u32) {
         if let Values::U32(v) = &mut self.columns[column].values {
             v.push(value as i32);

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use flamestore_block::tables::{Group, TableWriter};
+use flamestore_block::tables::{OpenGroup, TableWriter};
 use flamestore_flamegraph::minutes::{HOURS_OF_DAY, MINUTES_OF_HOUR, MinuteRows};
 use flamestore_flamegraph::quantity::DayMinutes;
 use flamestore_memory::Scratch;
@@ -57,7 +57,7 @@ impl MinuteWriter {
     }
 }
 
-fn add_row(row: &mut Group, group: &DayMinutes, minute: usize) -> Result<(), Fault> {
+fn add_row(row: &mut OpenGroup, group: &DayMinutes, minute: usize) -> Result<(), Fault> {
     let before = group.before(minute);
     row.u32(2, minute as u32);
     row.i64(3, before.total);
